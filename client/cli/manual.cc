@@ -34,16 +34,32 @@ kvorumctl topic set-replicas orders 3 --wait finished
 kvorumctl entry put config/mode fast --namespace app
 # Replace a value only if it is still at version 42
 kvorumctl entry put config/rules --value-file rules.json --expected-version 42
+# Write a key that is deleted after an hour
+kvorumctl entry put jobs/17 running --ttl 1h
+# Read several keys with their statistics
+kvorumctl entry get config/mode config/rules --stats
 # Print only the value
 kvorumctl entry get config/mode --namespace app --raw
 # List the keys under a prefix
 kvorumctl entry list --namespace app --prefix config/ --keys-only
+# List the last ten keys of a range
+kvorumctl entry list --prefix ledgers/ --end ledgers/0500 --reverse --limit 10
+# Count the direct children of a prefix
+kvorumctl entry list --prefix tenants/ --delimiter / --count
 # Delete a key
 kvorumctl entry delete config/mode --namespace app
 # Delete all keys under a prefix
 kvorumctl entry delete --prefix config/ --namespace app --yes
-# Show the size of each namespace
+# Delete a range in one commit
+kvorumctl entry delete-range --prefix ledgers/ --end ledgers/0042 --yes
+# Show the size and limits of each namespace
 kvorumctl entry namespaces
+# List the limits that differ from the defaults
+kvorumctl entry limit
+# Let a namespace hold more
+kvorumctl entry limit --namespace app --max-entries 500000 --max-bytes 200MiB
+# Restore the default limit of the whole store
+kvorumctl entry limit --store --max-bytes default
 # Preview the import of a dump from 'etcdctl get --prefix /app/ -w json'
 kvorumctl entry import dump.json --namespace app --dry-run
 # Import the dump, then copy changes until /app/switched is written in etcd
@@ -315,7 +331,7 @@ const Manual& KvorumctlManual() {
                       {"put", "entry put"},
                       {"del", "entry delete"},
                       {"entry get --prefix", "entry list --prefix"},
-                      {"entry put --ttl", "session keep --ttl, with entry put --session"},
+                      {"entry put --lease", "entry put --ttl"},
                       {"snapshot save", "backup save"},
                       {"snapshot status", "backup check"},
                       {"snapshot restore", "cluster init --from-backup"},

@@ -41,6 +41,7 @@ constexpr Noun kNouns[] = {
     {KVORUM_VERBS(AddReassignCommands)},
     {KVORUM_VERBS(AddBalanceCommands), v1::THING_KIND_BALANCE},
     {KVORUM_VERBS(AddEntryCommands), v1::THING_KIND_ENTRY},
+    {KVORUM_VERBS(AddEntryLimitCommands), v1::THING_KIND_ENTRY_LIMITS},
     {KVORUM_VERBS(AddImportCommand)},
     {KVORUM_VERBS(AddSessionCommands)},
     {KVORUM_VERBS(AddLockCommands)},

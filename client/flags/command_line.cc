@@ -89,7 +89,9 @@ Words Reword(CLI::App& app, const Words& args) {
       command = named;
     }
     if (option == nullptr || option->get_items_expected_min() == 0) {
-      words.push_back(arg == kTerminator ? arg + kMark : MarkBrackets(arg, 2));
+      // The key of an entry can be any text, so it is never a list.
+      const size_t brackets = command->get_option_no_throw("KEY") == nullptr ? 2 : 1;
+      words.push_back(arg == kTerminator ? arg + kMark : MarkBrackets(arg, brackets));
       continue;
     }
     words.push_back(name);

@@ -79,7 +79,8 @@ TEST_F(CliTest, EntriesFromPutToDelete) {
   Expect(kOk, "deleted greeting", {"entry", "delete", "greeting"});
   Expect(kMissing, "UNKNOWN_KEY", {"entry", "get", "greeting"});
   Expect(kMissing, "UNKNOWN_KEY", {"entry", "delete", "greeting"});
-  Expect(kFailed, "VALUE_TOO_LARGE", {"entry", "put", "k", std::string(65'537, 'v')});
+  std::ofstream(file, std::ios::binary) << std::string(1'000'001, 'v');
+  Expect(kFailed, "VALUE_TOO_LARGE", {"entry", "put", "k", "--value-file", file});
   Expect(kUsage, "", {"entry", "put"});
   Expect(kUsage, "", {"entry", "burn", "k"});
 }

@@ -1,17 +1,19 @@
+#include "client/cli/commands/entry.h"
+
 #include <fmt/format.h>
 
 #include <climits>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <utility>
 
-#include "client/cli/cli.h"
 #include "client/cli/import/entry_writer.h"
 #include "client/cli/input.h"
 #include "client/cli/json.h"
 #include "client/common/text/text_decoder.h"
-#include "client/record_text.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -21,6 +23,8 @@ struct EntryArgs {
   std::string value;
   std::string value_file;
   std::optional<int64_t> expected_version;
+  std::optional<int64_t> expected_writes;
+  std::optional<int64_t> ttl_seconds;
   bool may_be_done = false;  // --if-not-exists, --if-exists
   bool raw = false;
   std::string name_space;
@@ -30,8 +34,6 @@ struct EntryArgs {
   std::string prefix;
   bool deletes_prefix = false;
   bool yes = false;
-  bool keys_only = false;
-  int limit = kDefaultListLimit;
 };
 
 // The value given, or the contents of --value-file: its bytes, unless it says that it is text in
@@ -55,6 +57,77 @@ Reading<std::string> ReadValue(const CommandContext& context, const EntryArgs& a
   return text;
 }
 
+v1::PutExpiringEntryRequest AsExpiringPut(v1::PutEntryRequest put, int64_t ttl_seconds) {
+  v1::PutExpiringEntryRequest expiring;
+  expiring.set_namespace_(put.namespace_());
+  expiring.set_key(put.key());
+  expiring.set_value(std::move(*put.mutable_value()));
+  if (put.has_expected_version()) {
+    expiring.set_expected_version(put.expected_version());
+  }
+  expiring.mutable_ttl()->set_seconds(ttl_seconds);
+  return expiring;
+}
+
+v1::PutEntryResponse AsPutResponse(const v1::PutExpiringEntryResponse& expiring) {
+  v1::PutEntryResponse response;
+  *response.mutable_header() = expiring.header();
+  response.set_version(expiring.version());
+  *response.mutable_stats() = expiring.stats();
+  return response;
+}
+
+// Commits `operation` if --expected-writes holds, and returns its result as a response of its own.
+template <typename Response>
+Result<Response> CommitEntryWrite(const CommandContext& context, const EntryArgs& args,
+                                  v1::Operation operation) {
+  v1::CommitRequest request;
+  *request.add_operations() = std::move(operation);
+  v1::Precondition::EntryWrites& writes = *request.add_preconditions()->mutable_entry_writes();
+  writes.set_namespace_(args.name_space);
+  writes.set_key(args.key);
+  writes.set_write_count(*args.expected_writes);
+  *request.mutable_options() = context.MakeWriteOptions();
+  const Result<v1::CommitResponse> answer = context.client->Commit(std::move(request));
+  if (!answer.ok()) {
+    return answer.error();
+  }
+  Response response;
+  if constexpr (std::is_same_v<Response, v1::PutEntryResponse>) {
+    for (const v1::OperationResult& result : answer->results()) {
+      response =
+          result.has_put_entry() ? result.put_entry() : AsPutResponse(result.put_expiring_entry());
+    }
+  }
+  *response.mutable_header() = answer->header();
+  return response;
+}
+
+// Sends the put with the simplest call that has the requested options.
+Result<v1::PutEntryResponse> SendPut(const CommandContext& context, const EntryArgs& args,
+                                     v1::PutEntryRequest put) {
+  v1::Operation operation;
+  if (args.ttl_seconds.has_value()) {
+    *operation.mutable_put_expiring_entry() = AsExpiringPut(std::move(put), *args.ttl_seconds);
+  } else {
+    *operation.mutable_put_entry() = std::move(put);
+  }
+  if (args.expected_writes.has_value()) {
+    return CommitEntryWrite<v1::PutEntryResponse>(context, args, std::move(operation));
+  }
+  if (operation.has_put_entry()) {
+    *operation.mutable_put_entry()->mutable_options() = context.MakeWriteOptions();
+    return context.client->PutEntry(operation.put_entry());
+  }
+  *operation.mutable_put_expiring_entry()->mutable_options() = context.MakeWriteOptions();
+  const Result<v1::PutExpiringEntryResponse> answer =
+      context.client->PutExpiringEntry(operation.put_expiring_entry());
+  if (!answer.ok()) {
+    return answer.error();
+  }
+  return AsPutResponse(*answer);
+}
+
 ExitCode Put(const CommandContext& context, const EntryArgs& args) {
   Reading<std::string> value = ReadValue(context, args);
   if (!value.value.has_value()) {
@@ -73,9 +146,8 @@ ExitCode Put(const CommandContext& context, const EntryArgs& args) {
   if (args.expected_version.has_value() || args.may_be_done) {
     request.set_expected_version(args.expected_version.value_or(0));
   }
-  *request.mutable_options() = context.MakeWriteOptions();
   const size_t size = request.value().size();
-  const Result<v1::PutEntryResponse> answer = context.client->PutEntry(std::move(request));
+  const Result<v1::PutEntryResponse> answer = SendPut(context, args, std::move(request));
   if (!answer.ok()) {
     CallError error = answer.error();
     if (args.may_be_done && error.reason == v1::INVALID_UPDATE_VERSION) {
@@ -92,28 +164,6 @@ ExitCode Put(const CommandContext& context, const EntryArgs& args) {
     context.out << Format("put {} version {}\n", args.key, answer->version());
   }
   return context.ReportPropagation(answer->header());
-}
-
-ExitCode Get(const CommandContext& context, const EntryArgs& args) {
-  v1::GetEntryRequest request;
-  request.set_key(args.key);
-  request.set_namespace_(args.name_space);
-  const Result<v1::GetEntryResponse> answer = context.client->GetEntry(std::move(request));
-  if (!answer.ok()) {
-    return context.Fail(answer.error());
-  }
-  if (context.json()) {
-    return context.PrintJson(*answer);
-  }
-  if (args.raw) {
-    context.out << answer->entry().value();
-    return ExitCode::kOk;
-  }
-  Table table({"KEY", ">VERSION", "VALUE"});
-  table.Add({answer->entry().key(), CountText(answer->entry().version()),
-             ValueText(answer->entry().value())});
-  table.Print(context.out);
-  return ExitCode::kOk;
 }
 
 // Deletes the entries that exist now. One that is written meanwhile is kept, and fails the command.
@@ -175,8 +225,13 @@ ExitCode Delete(const CommandContext& context, const EntryArgs& args) {
   if (args.expected_version.has_value()) {
     request.set_expected_version(*args.expected_version);
   }
+  v1::Operation operation;
+  *operation.mutable_delete_entry() = request;
   *request.mutable_options() = context.MakeWriteOptions();
-  const Result<v1::DeleteEntryResponse> answer = context.client->DeleteEntry(std::move(request));
+  const Result<v1::DeleteEntryResponse> answer =
+      args.expected_writes.has_value()
+          ? CommitEntryWrite<v1::DeleteEntryResponse>(context, args, std::move(operation))
+          : context.client->DeleteEntry(std::move(request));
   if (!answer.ok()) {
     return args.may_be_done && answer.error().reason == v1::UNKNOWN_KEY
                ? context.LeaveUnchanged("there is no key " + args.key)
@@ -190,62 +245,40 @@ ExitCode Delete(const CommandContext& context, const EntryArgs& args) {
   return context.ReportPropagation(answer->header());
 }
 
-ExitCode List(const CommandContext& context, const EntryArgs& args) {
-  v1::ListEntriesRequest request;
-  request.set_prefix(args.prefix);
-  request.set_namespace_(args.name_space);
-  request.set_keys_only(args.keys_only);
-  const Result<v1::ListEntriesResponse> answer = ListEntries(context, request, args.limit);
-  return PrintList(context, answer, Table({"KEY", ">VERSION", "VALUE"}), [&](Table& table) {
-    for (const v1::Entry& entry : answer->entries()) {
-      table.Add({entry.key(), CountText(entry.version()),
-                 args.keys_only ? "-" : ValueText(entry.value())});
-    }
-  });
-}
-
-ExitCode Namespaces(const CommandContext& context, const EntryArgs& args) {
-  using Response = v1::ListEntryNamespacesResponse;
-  const Result<Response> answer = CollectPages<Response>(
-      args.limit,
-      [&](const v1::PageRequest& page) {
-        v1::ListEntryNamespacesRequest request;
-        *request.mutable_page() = page;
-        return context.client->ListEntryNamespaces(std::move(request));
-      },
-      [](Response& all, const Response& page) {
-        all.mutable_namespaces()->MergeFrom(page.namespaces());
-        return all.namespaces_size();
-      });
-  return PrintList(context, answer, Table({"NAMESPACE", ">ENTRIES", ">BYTES"}), [&](Table& table) {
-    for (const Response::Namespace& found : answer->namespaces()) {
-      table.Add({found.name().empty() ? "(default)" : found.name(), CountText(found.entry_count()),
-                 CountText(found.size_bytes())});
-    }
-  });
-}
-
 using SharedEntryArgs = std::shared_ptr<EntryArgs>;
 
-void AddNamespace(CLI::App& command, const SharedEntryArgs& args) {
-  command.add_option("--namespace", args->name_space,
-                     "Use this namespace instead of the default one");
+CLI::Option* AddExpectedWrites(CLI::App& command, const SharedEntryArgs& args) {
+  return command
+      .add_option("--expected-writes", args->expected_writes,
+                  "Require that the entry was written this many times since it was created")
+      ->check(AtLeast(0, std::numeric_limits<int64_t>::max()));
 }
 
-void AddLimit(CLI::App& command, const SharedEntryArgs& args) {
-  command.add_option("--limit", args->limit, "Show at most this many items")
-      ->check(CLI::Range(1, kMaxListLimit))
-      ->capture_default_str();
+CLI::Option* AddTimeToLive(CLI::App& put, const SharedEntryArgs& args) {
+  const auto read = [args](const std::string& text) {
+    const Reading<int64_t> millis = ParseMillis(text, /*may_lack_unit=*/false);
+    if (millis.value.value_or(0) <= 0) {
+      throw CLI::ValidationError(
+          "--ttl",
+          Format("{} is not a positive number with its unit, for example 30s or 7d", text));
+    }
+    args->ttl_seconds = (*millis.value - 1) / 1000 + 1;
+  };
+  return put
+      .add_option_function<std::string>(
+          "--ttl", read, "Delete the entry after this time unless it is written again, such as 30s")
+      ->type_name("DURATION");
 }
 
 void AddDeleteOptions(CLI::App& remove, const SharedEntryArgs& args) {
   CLI::Option* key = remove.add_option("KEY", args->key, "Specify the key");
   remove.add_option("--expected-version", args->expected_version, "Delete only this version");
+  AddExpectedWrites(remove, args);
   CLI::Option* prefix =
       remove
           .add_option("--prefix", args->prefix,
                       "Delete all keys with this prefix. Without --yes, only list them")
-          ->excludes("KEY", "--expected-version");
+          ->excludes("KEY", "--expected-version", "--expected-writes");
   remove.add_flag("--yes", args->yes, "Confirm a deletion by prefix");
   remove.add_flag("--if-exists", args->may_be_done, "Succeed if no key matches");
   remove.parse_complete_callback([key, prefix, args] {
@@ -261,18 +294,14 @@ void AddDeleteOptions(CLI::App& remove, const SharedEntryArgs& args) {
 
 }  // namespace
 
-Result<v1::ListEntriesResponse> ListEntries(const CommandContext& context,
-                                            v1::ListEntriesRequest request, int limit) {
-  return CollectPages<v1::ListEntriesResponse>(
-      limit,
-      [&](const v1::PageRequest& page) {
-        *request.mutable_page() = page;
-        return context.client->ListEntries(request);
-      },
-      [](v1::ListEntriesResponse& all, const v1::ListEntriesResponse& page) {
-        all.mutable_entries()->MergeFrom(page.entries());
-        return all.entries_size();
-      });
+void AddNamespaceOption(CLI::App& command, std::string& name_space) {
+  command.add_option("--namespace", name_space, "Use this namespace instead of the default one");
+}
+
+void AddListLimitOption(CLI::App& command, int& limit) {
+  command.add_option("--limit", limit, "Show at most this many items")
+      ->check(CLI::Range(1, kMaxListLimit))
+      ->capture_default_str();
 }
 
 void AddEntryCommands(CLI::App& app, CommandContext& context) {
@@ -295,8 +324,9 @@ void AddEntryCommands(CLI::App& app, CommandContext& context) {
                 "Store the file's exact bytes, even if it starts with a byte-order mark");
   put->add_option("--expected-version", args->expected_version,
                   "Write only if the entry has this version; 0 requires that it does not exist");
+  AddExpectedWrites(*put, args);
   put->add_flag("--if-not-exists", args->may_be_done, "Succeed without a change if the key exists")
-      ->excludes("--expected-version");
+      ->excludes("--expected-version", "--expected-writes");
   CLI::Option* owner = put->add_option("--owner-broker", args->owner_broker,
                                        "Delete the entry when this broker's session ends");
   CLI::Option* epoch =
@@ -307,28 +337,19 @@ void AddEntryCommands(CLI::App& app, CommandContext& context) {
       ->check([](const std::string& id) { return id.empty() ? "the id is empty" : ""; });
   owner->needs(epoch);
   epoch->needs(owner);
+  AddTimeToLive(*put, args)->excludes("--owner-broker", "--session");
+  AddNamespaceOption(*put, args->name_space);
 
-  CLI::App* get = AddVerb(*entry, context, "get", "Read a key", Get, args);
-  get->add_option("KEY", args->key, "Specify the key")->required();
-  get->add_flag("--raw", args->raw, "Print only the bytes of the value");
+  AddEntryGetCommand(*entry, context);
 
   CLI::App* remove =
       AddVerb(*entry, context, "delete", "Delete a key, or all keys with a prefix", Delete, args);
   AddDeleteOptions(*remove, args);
   AddDryRunFlag(*remove, context);
+  AddNamespaceOption(*remove, args->name_space);
 
-  CLI::App* list = AddVerb(*entry, context, "list", "List keys in order", List, args);
-  list->add_option("--prefix", args->prefix, "List only keys with this prefix");
-  list->add_flag("--keys-only", args->keys_only, "Omit the values");
-  AddLimit(*list, args);
-
-  CLI::App* namespaces =
-      AddVerb(*entry, context, "namespaces", "List namespaces and their sizes", Namespaces, args);
-  AddLimit(*namespaces, args);
-
-  for (CLI::App* command : {put, get, remove, list}) {
-    AddNamespace(*command, args);
-  }
+  AddDeleteRangeCommand(*entry, context);
+  AddEntryListCommand(*entry, context);
 }
 
 }  // namespace kvorum::client::cli

@@ -178,6 +178,10 @@ std::optional<NameSource> FindNameSource(TypedLine typed, const CLI::Option& opt
     const bool is_history = typed.noun == "history" && !typed.positionals.empty();
     source = sources.find(is_history ? typed.positionals.front() : typed.noun);
   }
+  if (typed.noun == "entry" && !option.get_positional() && option.get_type_name() == "KEY" &&
+      typed.command->get_name() != "import") {
+    source = sources.find("entry");
+  }
   return source == sources.end() ? std::nullopt : std::optional(source->second);
 }
 

@@ -145,7 +145,7 @@ TEST(HelpTest, NeverSuggestsACommandWithAnotherEffect) {
   EXPECT_THAT(Ctl({"cluster", "info"}).err, HasSubstr("did you mean cluster describe?"));
   EXPECT_THAT(Ctl({"get", "k"}).err, HasSubstr("did you mean entry get?"));
   EXPECT_THAT(Ctl({"entry", "get", "--prefix", "k"}).err, HasSubstr("entry list --prefix?"));
-  EXPECT_THAT(Ctl({"entry", "put", "k", "v", "--ttl=5s"}).err, HasSubstr("session keep --ttl"));
+  EXPECT_THAT(Ctl({"entry", "put", "k", "v", "--lease=5"}).err, HasSubstr("entry put --ttl"));
   EXPECT_THAT(Ctl({"quota", "get"}).err, HasSubstr("did you mean quota list?"));
   EXPECT_THAT(Ctl({"topic", "craete"}).err, HasSubstr("did you mean topic create?"));
   for (const Args& args : std::vector<Args>{{"broker", "register"},

@@ -62,8 +62,11 @@ const std::vector<Args> kCommands = {
     {"partition", "elect", "--topic", "t"},
     {"partition", "reassign", "t:0=1"},
     {"entry", "get", "k"},
+    {"entry", "get", "k", "other", "--stats"},
     {"entry", "list"},
+    {"entry", "list", "--delimiter", "/", "--stats"},
     {"entry", "namespaces"},
+    {"entry", "limit"},
     {"--wait", "applied", "entry", "put", "k", "v"},
     {"entry", "delete", "k"},
     {"config", "get", "--topic", "t", "--all", "--documentation"},
@@ -175,7 +178,7 @@ TEST(CliOutputTest, RefusesWhatNoControllerTakesAndSaysTheLimit) {
   const Said said =
       Say(server.endpoint(), {"entry", "put", "k", std::string(kMaxRequestBytes + 1, 'v')});
   EXPECT_EQ(said.exit_code, ExitCode::kFailed);
-  EXPECT_THAT(said.err, HasSubstr("65536"));
+  EXPECT_THAT(said.err, HasSubstr("1000000"));
   EXPECT_THAT(said.err, Not(HasSubstr("may or may not")));
   EXPECT_EQ(server.call_count(), 0);
 }
