@@ -99,7 +99,7 @@ class ImportTest(ShellCase):
                    etcdctl get --prefix /s/ -w json | kvorumctl entry import - --namespace s --prefix /s/ --strip-prefix
                    etcdctl put /s/leased new --lease $(etcdctl lease grant 600 | cut -d' ' -f2)
                    etcdctl get --prefix /s/ -w json > dump
-                   head -c 70000 /dev/zero | tr '\\0' x | etcdctl put /s/grown; etcdctl put /s/done 1""")
+                   head -c 1000001 /dev/zero | tr '\\0' x | etcdctl put /s/grown; etcdctl put /s/done 1""")
         self.assertRegex(self.switch("s", 4, "--skip-unfit"), "conflict +leased")
         self.switch("s", 0, "--skip-unfit --overwrite")
         self.assertEqual(self.entries("s"), {"done": b"1"})
@@ -159,12 +159,30 @@ class ImportTest(ShellCase):
         self.assertTrue(second["same"] and second["create"], second)
         self.assertEqual(self.entries("m"), {key.decode(): value for key, value in pairs.items()})
 
+    def test_the_largest_values_are_imported_and_followed(self):
+        self.start_etcd()
+        self.sh("""put() { head -c 1000000 /dev/zero | tr '\\0' x | etcdctl put /big/$1; }
+                   for key in 1 2 3 4 5; do put $key; done; etcdctl get --prefix /big/ -w json > dump
+                   for key in 6 7 8 9; do put $key; done; etcdctl put /big/done 1""")
+        self.switch("big")
+        self.assertEqual([len(value) for value in self.entries("big").values()], [1_000_000] * 9 + [1])
+
+    def test_the_limits_of_the_namespace_are_checked_first(self):
+        run, dump = "entry import - --namespace tight", made_up_dump([(b"a", b"1"), (b"b", b"1")])
+        self.ctl("entry limit --namespace tight --max-entries 1")
+        self.assertIn("entry limit", self.ctl(run, 1, dump))
+        self.assertEqual(self.entries("tight"), {})
+        self.ctl("entry limit --namespace tight --max-entries 2")
+        self.ctl(run, 0, dump)
+        self.ctl("entry limit --namespace tight --max-entries 1")
+        self.ctl(f"{run} --overwrite", 0, made_up_dump([(b"a", b"2")]))
+
     def test_what_is_no_whole_dump_changes_nothing(self):
         run = "entry import - --namespace bad"
         good = made_up_dump([(b"k", b"v")])
         for text in ("", "k\nv\n", "{}", good[:-1], good * 2, good.replace("dg==", "?"), '{"a":' * 100_000):
             self.ctl(run, 2, text)
-        for pair in ((b"k", b"2"), (b"x" * 513, b""), (b"\xff", b""), (b"\xc2\x85", b""), (b"x", bytes(65537))):
+        for pair in ((b"k", b"2"), (b"x" * 513, b""), (b"\xff", b""), (b"\xc2\x85", b""), (b"x", bytes(1_000_001))):
             self.assertIn("unfit=1", self.ctl(run, 1, made_up_dump([(b"k", b"v"), pair])))
         self.assertIn("cannot read", self.ctl("entry import .", 2))
         self.assertEqual(self.entries("bad"), {})

@@ -12,14 +12,16 @@ ExitCode EntryWriter::Write(const EntryChanges& changes) {
       if (value.has_value() != puts || (!puts && !Has(key))) {
         continue;
       }
-      bytes += (*request.add_operations() = MakeOperation(key, value)).ByteSizeLong();
-      if (request.operations_size() < kMaxOperations && bytes < kMaxBytes) {
-        continue;
+      v1::Operation operation = MakeOperation(key, value);
+      const size_t size = operation.ByteSizeLong();
+      if (request.operations_size() == kMaxOperations || bytes + size > kMaxBytes) {
+        if (const ExitCode code = Send(std::exchange(request, {})); code != ExitCode::kOk) {
+          return code;
+        }
+        bytes = 0;
       }
-      if (const ExitCode code = Send(std::exchange(request, {})); code != ExitCode::kOk) {
-        return code;
-      }
-      bytes = 0;
+      *request.add_operations() = std::move(operation);
+      bytes += size;
     }
   }
   return request.operations().empty() ? ExitCode::kOk : Send(std::move(request));

@@ -16,7 +16,7 @@ using EntryChanges = std::map<std::string, std::optional<std::string>>;
 // concurrent write is lost. Use from one thread.
 class EntryWriter {
  public:
-  // A commit is full when it reaches either limit.
+  // The limits of one commit. Its records are larger than its operations, and must fit into 4 MiB.
   static constexpr int kMaxOperations = 1'000;
   static constexpr size_t kMaxBytes = size_t{3} << 20;
 

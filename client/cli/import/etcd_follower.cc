@@ -163,7 +163,8 @@ class EtcdFollower {
     }
     if (change.is_deleted || change.is_ephemeral) {
       pending_[*key] = std::nullopt;
-    } else if (const std::string unfit = WhyUnfit(*key, change.value); unfit.empty()) {
+    } else if (const std::string unfit = WhyUnfit(*key, change.value, args_.limits);
+               unfit.empty()) {
       pending_[*key] = change.value;
       pending_bytes_ += key->size() + change.value.size();
     } else if (args_.skips_unfit) {

@@ -83,7 +83,8 @@ ExitCode CheckImportPlan(const CommandContext& context, const ImportPlan& plan) 
              ? ExitCode::kOk
              : context.Refuse(
                    plan.excess +
-                       "; nothing was written: divide the keys by --prefix and --namespace",
+                       "; nothing was written: raise it with 'kvorumctl entry limit', or "
+                       "divide the keys by --prefix and --namespace",
                    ExitCode::kFailed);
 }
 
@@ -104,11 +105,17 @@ Reading<ForeignDump> ReadDumpFile(const ImportArgs& args) {
   return dump;
 }
 
-ExitCode ImportEntries(const CommandContext& context, const ImportArgs& args) {
-  const Reading<ForeignDump> dump = ReadDumpFile(args);
+ExitCode ImportEntries(const CommandContext& context, const ImportArgs& flags) {
+  const Reading<ForeignDump> dump = ReadDumpFile(flags);
   if (!dump.value.has_value()) {
     return context.Refuse(dump.why);
   }
+  const Result<ImportLimits> limits = FindImportLimits(context, flags.name_space);
+  if (!limits.ok()) {
+    return context.Fail(limits.error());
+  }
+  ImportArgs args = flags;
+  args.limits = *limits;
   v1::ListEntriesRequest request;
   request.set_namespace_(args.name_space);
   const Result<v1::ListEntriesResponse> present = ListEntries(context, request, INT_MAX);

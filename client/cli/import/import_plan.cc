@@ -9,11 +9,7 @@
 namespace kvorum::client::cli {
 namespace {
 
-// The limits from entry.proto. They are checked here because the controllers would reject an import
-// only after part of it was written.
-constexpr size_t kMaxEntryKeySize = 512;
-constexpr size_t kMaxNamespaceEntries = 100'000;
-constexpr size_t kMaxNamespaceSize = size_t{64} << 20;
+constexpr size_t kMaxEntryKeySize = 512;  // see entry.proto
 
 // Returns true if `key` contains C0, DEL or C1. UTF-8 encodes C1 as 0xc2 and a byte below 0xa0.
 bool HasControlCharacter(const std::string& key) {
@@ -26,7 +22,8 @@ bool HasControlCharacter(const std::string& key) {
 void PlanForeignKey(const ImportArgs& args, const std::string& key, const ForeignKey& foreign,
                     ImportPlan& plan) {
   const auto [at, is_first] = plan.steps.try_emplace(key);
-  const std::string unfit = is_first ? WhyUnfit(key, foreign.value) : "the dump has it twice";
+  const std::string unfit =
+      is_first ? WhyUnfit(key, foreign.value, args.limits) : "the dump has it twice";
   if (foreign.is_ephemeral && is_first) {
     at->second = {ImportAction::kSkip, "it is ephemeral, so its owner must write it again"};
   } else if (!unfit.empty()) {
@@ -77,27 +74,33 @@ void PlanPresentEntry(const ImportArgs& args, const v1::Entry& entry, ImportPlan
   }
 }
 
-std::string FindExcess(const EntryChanges& changes, const v1::ListEntriesResponse& present) {
-  size_t count = 0;
-  size_t bytes = 0;
+std::string FindExcess(const EntryChanges& changes, const v1::ListEntriesResponse& present,
+                       const ImportLimits& limits) {
+  int64_t count = 0;
+  int64_t bytes = 0;
+  int64_t present_bytes = 0;
   for (const v1::Entry& entry : present.entries()) {
+    const int64_t size = std::ssize(entry.key()) + std::ssize(entry.value());
+    present_bytes += size;
     if (!changes.contains(entry.key())) {
       ++count;
-      bytes += entry.key().size() + entry.value().size();
+      bytes += size;
     }
   }
   for (const auto& [key, value] : changes) {
     if (value.has_value()) {
       ++count;
-      bytes += key.size() + value->size();
+      bytes += std::ssize(key) + std::ssize(*value);
     }
   }
-  return count <= kMaxNamespaceEntries && bytes <= kMaxNamespaceSize
+  // A limit below the current use refuses only growth.
+  return count <= std::max<int64_t>(limits.max_entries, present.entries_size()) &&
+                 bytes <= std::max(limits.max_bytes, present_bytes)
              ? ""
              : fmt::format(
                    "the namespace would have {} entries of {} bytes, but the limit is {} entries "
                    "of {} bytes",
-                   count, bytes, kMaxNamespaceEntries, kMaxNamespaceSize);
+                   count, bytes, limits.max_entries, limits.max_bytes);
 }
 
 }  // namespace
@@ -109,15 +112,16 @@ std::optional<std::string> ImportArgs::EntryKeyOf(const std::string& foreign) co
   return foreign.substr(strips_prefix ? prefix.size() : 0);
 }
 
-std::string WhyUnfit(const std::string& key, const std::string& value) {
+std::string WhyUnfit(const std::string& key, const std::string& value, const ImportLimits& limits) {
   if (key.empty() || key.size() > kMaxEntryKeySize) {
     return fmt::format("its key has {} bytes, not 1 to {}", key.size(), kMaxEntryKeySize);
   }
   if (!IsUtf8(key) || HasControlCharacter(key)) {
     return "its key is not UTF-8, or has a control character";
   }
-  return std::ssize(value) > kMaxEntryValueSize
-             ? fmt::format("its value has {} bytes, more than {}", value.size(), kMaxEntryValueSize)
+  return std::ssize(value) > limits.max_value_bytes
+             ? fmt::format("its value has {} bytes, more than {}", value.size(),
+                           limits.max_value_bytes)
              : "";
 }
 
@@ -150,7 +154,7 @@ ImportPlan PlanImport(const ImportArgs& args, const ForeignDump& dump,
       PlanPresentEntry(args, entry, plan);
     }
   }
-  plan.excess = FindExcess(plan.changes, present);
+  plan.excess = FindExcess(plan.changes, present, args.limits);
   return plan;
 }
 

@@ -6,6 +6,7 @@
 
 #include "client/cli/import/dump.h"
 #include "client/cli/import/entry_writer.h"
+#include "client/cli/import/import_limits.h"
 
 namespace kvorum::client::cli {
 
@@ -19,15 +20,16 @@ struct ImportArgs {
   bool skips_unfit = false;
   bool is_dry_run = false;
   bool yes = false;
-  std::string follow;  // the watch command; empty to import only the dump
-  std::string until;   // an etcd key
+  std::string follow;   // the watch command; empty to import only the dump
+  std::string until;    // an etcd key
+  ImportLimits limits;  // read from the cluster
 
   // Returns the entry key for a key of the other store, or nullopt if it is not imported.
   std::optional<std::string> EntryKeyOf(const std::string& foreign) const;
 };
 
 // Returns why the key or value is invalid for an entry, or an empty string if both are valid.
-std::string WhyUnfit(const std::string& key, const std::string& value);
+std::string WhyUnfit(const std::string& key, const std::string& value, const ImportLimits& limits);
 
 enum class ImportAction { kCreate, kUpdate, kDelete, kSame, kSkip, kConflict, kUnfit };
 

@@ -1,0 +1,25 @@
+#pragma once
+
+#include <cstdint>
+#include <limits>
+#include <string>
+
+#include "client/cli/cli.h"
+
+namespace kvorum::client::cli {
+
+// What the target namespace can hold. An import checks this first, because the controllers would
+// reject it only after part of it was written.
+struct ImportLimits {
+  static constexpr int64_t kUnknown = std::numeric_limits<int64_t>::max();
+
+  // The initial values are the fixed limits below metadata.version 10.
+  int64_t max_value_bytes = int64_t{64} << 10;
+  int64_t max_entries = 100'000;
+  int64_t max_bytes = int64_t{64} << 20;
+};
+
+// A limit is kUnknown if the caller may not see it.
+Result<ImportLimits> FindImportLimits(const CommandContext& context, const std::string& name_space);
+
+}  // namespace kvorum::client::cli
