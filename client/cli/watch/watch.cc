@@ -156,6 +156,12 @@ class StreamCheck {
     if (!status.fatal_error.empty()) {
       return LocalError(grpc::StatusCode::FAILED_PRECONDITION, status.fatal_error);
     }
+    const bool was_noted = std::exchange(began_unconfirmed_, status.began_unconfirmed);
+    if (began_unconfirmed_ && !was_noted) {
+      context_.err << Format(
+          "note: no leader confirmed the start, so the snapshot from {} may be behind\n",
+          status.endpoint);
+    }
     const Clock::time_point now = Clock::now();
     if (status.is_open) {
       last_open_ = now;
@@ -194,6 +200,7 @@ class StreamCheck {
   Clock::time_point last_open_ = Clock::now();
   bool is_new_ = true;      // no stream has been open yet
   bool is_missed_ = false;  // and the user knows
+  bool began_unconfirmed_ = false;
 };
 
 // Until one of `signals` comes, or nothing is left to do: why, if that is an error.
@@ -257,6 +264,8 @@ Result<MetadataWatcherOptions> PrepareStream(const CommandContext& context, cons
     }
     options.resume_from = answer->header().applied();
   }
+  options.skips_empty_commits =
+      options.filter.kinds_size() == 1 && options.filter.kinds(0) == "entry";
   return options;
 }
 
