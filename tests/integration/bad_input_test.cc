@@ -197,7 +197,7 @@ TEST_F(BadInputTest, RefusesPagesThatAreNone) {
 
 TEST_F(BadInputTest, RefusesBadEntries) {
   const std::string long_key(513, 'k');
-  const std::string large(65'537, 'v');
+  const std::string large(1'000'001, 'v');
   std::vector<BadRequest> cases = {
       {kPut, "", kInvalidArgument, "INVALID_KEY"},
       {kPut, "key: 'k' expected_version: -1", kInvalidArgument, "INVALID_REQUEST"},

@@ -142,6 +142,9 @@ class FakeController {
  public:
   std::function<grpc::Status(const v1::PutEntryRequest&, v1::PutEntryResponse&)> on_put;
   std::function<grpc::Status(const v1::GetEntryRequest&, v1::GetEntryResponse&)> on_get;
+  std::function<grpc::Status(const v1::GetEntriesRequest&, v1::GetEntriesResponse&)> on_get_many;
+  std::function<grpc::Status(const v1::ListEntriesRequest&, v1::ListEntriesResponse&)> on_list;
+  std::function<grpc::Status(const v1::CommitRequest&, v1::CommitResponse&)> on_commit;
   std::function<grpc::Status(const v1::CreateTopicsRequest&, v1::CreateTopicsResponse&)>
       on_create_topics;
   std::function<grpc::Status(const v1::ListTopicsRequest&, v1::ListTopicsResponse&)> on_list_topics;
@@ -209,6 +212,14 @@ class FakeController {
                      v1::GetEntryResponse* response) override {
       return owner_.Answer(owner_.on_get, *request, *response);
     }
+    grpc::Status GetMany(Context*, const v1::GetEntriesRequest* request,
+                         v1::GetEntriesResponse* response) override {
+      return owner_.Answer(owner_.on_get_many, *request, *response);
+    }
+    grpc::Status List(Context*, const v1::ListEntriesRequest* request,
+                      v1::ListEntriesResponse* response) override {
+      return owner_.Answer(owner_.on_list, *request, *response);
+    }
 
    private:
     FakeController& owner_;
@@ -253,6 +264,10 @@ class FakeController {
     grpc::Status AwaitApplied(Context*, const v1::AwaitAppliedRequest* request,
                               v1::AwaitAppliedResponse* response) override {
       return owner_.Answer(owner_.on_await_applied, *request, *response);
+    }
+    grpc::Status Commit(Context*, const v1::CommitRequest* request,
+                        v1::CommitResponse* response) override {
+      return owner_.Answer(owner_.on_commit, *request, *response);
     }
 
    private:
