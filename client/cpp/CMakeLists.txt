@@ -27,9 +27,9 @@ set(public_headers broker_session.h cached_settings.h cached_things.h controller
     metadata_watcher.h record_text.h grant.h isr_keeper.h node.h router.h session.h status.h stored_entry.h
     transaction.h transport_security.h)
 # Applications do not need these, but they were released and public headers include some of them.
-set(internal_headers acknowledging_listener.h call_timer.h channels.h content_digest.h copy_check.h
-    entity_hash.h newest_position.h random_id.h retry.h shown_text.h stream_assembler.h time_point.h
-    write_pipeline.h)
+set(internal_headers acknowledging_listener.h call_batcher.h call_timer.h channels.h
+    content_digest.h copy_check.h entity_hash.h newest_position.h random_id.h retry.h shown_text.h
+    stream_assembler.h time_point.h write_pipeline.h)
 set(headers ${public_headers} ${internal_headers})
 list(TRANSFORM headers PREPEND include/client/)
 install(FILES ${headers}

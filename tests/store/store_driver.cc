@@ -145,7 +145,7 @@ class Driver {
  public:
   Driver(std::string endpoints, bool batches_calls) : endpoints_(std::move(endpoints)) {
     options_.client.timeout = std::chrono::seconds(60);
-    options_.client.pipelines_writes = batches_calls;
+    options_.client.batches_calls = batches_calls;
   }
 
   void Run(const std::string& line) {

@@ -123,21 +123,30 @@ Attempt Pipelined(WritePipeline& pipeline, const Request& request, Response& res
                   Attempt own_call) {
   return [&, own_call = std::move(own_call)](const std::shared_ptr<grpc::Channel>& channel,
                                              grpc::ClientContext& context) {
-    const WritePipeline::Writer writer(pipeline);
-    if (writer.has_company()) {
-      const auto [in_write, in_result] = PlacesOf(request);
-      v1::PipelinedWrite write;
-      v1::PipelinedResult result;
-      *(write.*in_write)() = request;
-      const TimePoint deadline = FromGrpcTime(context.raw_deadline());
-      const auto status = pipeline.Write(channel, std::move(write), deadline, result);
-      // A follower forwards only separate calls.
-      if (status && (status->ok() || ParseStatus(*status).reason != v1::NOT_CONTROLLER)) {
-        response = std::move(*(result.*in_result)());
-        return *status;
-      }
+    const CallBatcher::Caller caller(pipeline);
+    if (!caller.has_company()) {
+      return own_call(channel, context);
     }
-    return own_call(channel, context);
+    const auto [in_write, in_result] = PlacesOf(request);
+    v1::PipelinedWrite write;
+    v1::PipelinedResult result;
+    *(write.*in_write)() = request;
+    const TimePoint deadline = FromGrpcTime(context.raw_deadline());
+    const auto status = pipeline.Write(channel, std::move(write), deadline, result);
+    if (!status.has_value()) {
+      return own_call(channel, context);
+    }
+    const CallError error = status->ok() ? CallError() : ParseStatus(*status);
+    if (error.reason != v1::NOT_CONTROLLER) {
+      response = std::move(*(result.*in_result)());
+      return *status;
+    }
+    // A follower forwards only separate calls.
+    const grpc::Status forwarded = own_call(channel, context);
+    if (forwarded.ok() && error.leader_id >= 0) {
+      pipeline.Pause();
+    }
+    return forwarded;
   };
 }
 
@@ -232,9 +241,12 @@ Result<Response> ControllerClient::CallOnce(grpc::Status (Stub::*method)(grpc::C
     response.Clear();
     return (stub.*method)(&context, request, &response);
   };
+  [[maybe_unused]] const bool may_batch = options_.batches_calls && plan.pinned_endpoint.empty() &&
+                                          !plan.prefers_leader &&
+                                          size <= WritePipeline::kMaxWriteBytes;
   if constexpr (requires { PlacesOf(request); }) {
-    if (options_.pipelines_writes && plan.kind == CallKind::kOnce && plan.pinned_endpoint.empty() &&
-        size <= WritePipeline::kMaxWriteBytes) {
+    if (may_batch && options_.pipelines_writes && plan.kind == CallKind::kOnce &&
+        request.options().wait() <= v1::WAIT_COMMITTED) {
       attempt = Pipelined(*pipeline_, request, response, std::move(attempt));
     }
   }

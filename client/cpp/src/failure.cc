@@ -42,6 +42,8 @@ bool IsRefusal(grpc::StatusCode code) {
          code == grpc::StatusCode::UNAUTHENTICATED || code == grpc::StatusCode::PERMISSION_DENIED;
 }
 
+bool IsRefusal(const grpc::Status& status) { return IsRefusal(status.error_code()); }
+
 bool IsDenial(const CallError& error) {
   return error.code == grpc::StatusCode::UNAUTHENTICATED ||
          error.code == grpc::StatusCode::PERMISSION_DENIED;

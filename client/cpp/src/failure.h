@@ -23,6 +23,7 @@ Failure Classify(const CallError& error);
 // Returns true for the codes that a broken connection cannot cause, so the request was not
 // executed.
 bool IsRefusal(grpc::StatusCode code);
+bool IsRefusal(const grpc::Status& status);
 bool IsDenial(const CallError& error);
 bool IsTimeout(const CallError& error);
 bool IsUnimplemented(const grpc::Status& status);

@@ -20,8 +20,8 @@ namespace kvorum::client {
 // 1.51 sleep when idle and must not hold the last reference to a channel.
 class WritePipeline::Stream {
  public:
-  explicit Stream(std::shared_ptr<grpc::Channel> channel)
-      : channel_(std::move(channel)), thread_([this] { Run(); }) {}
+  Stream(CallBatcher& batcher, std::shared_ptr<grpc::Channel> channel)
+      : batcher_(batcher), channel_(std::move(channel)), thread_([this] { Run(); }) {}
 
   ~Stream() {
     context_.TryCancel();
@@ -31,7 +31,7 @@ class WritePipeline::Stream {
   // Returns false if a write for `channel` should use a new call.
   bool Serves(const std::shared_ptr<grpc::Channel>& channel) {
     const std::lock_guard<std::mutex> lock(mutex_);
-    return channel == channel_ && (!is_closed_ || Steady::now() < unknown_until_);
+    return channel == channel_ && !is_closed_;
   }
 
   std::optional<grpc::Status> Write(v1::PipelinedWrite write, TimePoint deadline,
@@ -46,11 +46,17 @@ class WritePipeline::Stream {
     const uint64_t tag = ++last_tag_;
     waiters_.emplace_hint(waiters_.end(), tag, waiter);
     has_work_.notify_one();
-    waiter->wake.wait_for(lock, deadline - Steady::now(),
-                          [&] { return waiter->result.has_value() || end_.has_value(); });
+    const bool is_in_time = waiter->wake.wait_for(lock, deadline - Steady::now(), [&] {
+      return waiter->result.has_value() || end_.has_value() || (is_closed_ && tag > sent_tag_);
+    });
     waiters_.erase(tag);
+    if (!is_in_time) {
+      Retire();
+      return NoAnswerInTime();
+    }
     if (!waiter->result.has_value()) {
-      return WithoutResult(tag);
+      const bool was_not_taken = tag > sent_tag_ || end_->ok() || IsRefusal(*end_);
+      return was_not_taken ? std::nullopt : end_;
     }
     result = *std::move(waiter->result);
     const v1::PipelinedResult::Failure& failure = result.failure();
@@ -65,8 +71,8 @@ class WritePipeline::Stream {
   static constexpr int kMaxWritesPerMessage = 1'000;
   static constexpr size_t kFullMessageBytes = 1 << 20;
   static constexpr std::chrono::seconds kMaxIdleTime{1};
-  // A controller without the method is retried after this time, because it may have been upgraded.
-  static constexpr std::chrono::minutes kUnknownFor{1};
+  // A call that has never responded in this time may be held up by a proxy that buffers requests.
+  static constexpr std::chrono::seconds kMaxFirstResponseTime{1};
 
   struct Waiter {
     v1::PipelinedWrite write;  // until it is sent
@@ -75,13 +81,17 @@ class WritePipeline::Stream {
     std::condition_variable wake;
   };
 
-  // REQUIRES: mutex_ held.
-  std::optional<grpc::Status> WithoutResult(uint64_t tag) const {
-    if (!end_.has_value()) {
-      return NoAnswerInTime();
+  // Takes no more writes, because the leader may hang. Those that were sent keep waiting until
+  // their own deadlines. REQUIRES: mutex_ held.
+  void Retire() {
+    if (!has_responded_ && Steady::now() - start_ >= kMaxFirstResponseTime) {
+      batcher_.Pause();
     }
-    const bool was_not_taken = tag > sent_tag_ || end_->ok() || IsUnimplemented(*end_);
-    return was_not_taken ? std::nullopt : end_;
+    is_closed_ = true;
+    has_work_.notify_one();
+    for (auto unsent = waiters_.upper_bound(sent_tag_); unsent != waiters_.end(); ++unsent) {
+      unsent->second->wake.notify_one();
+    }
   }
 
   void Run() {
@@ -99,8 +109,8 @@ class WritePipeline::Stream {
     const grpc::Status end = call->Finish();
     lock.lock();
     end_ = end;
-    if (IsUnimplemented(end)) {
-      unknown_until_ = Steady::now() + kUnknownFor;
+    if (IsRefusal(end)) {
+      batcher_.Pause();
     }
     for (const auto& [tag, waiter] : waiters_) {
       waiter->wake.notify_one();
@@ -149,6 +159,7 @@ class WritePipeline::Stream {
     std::vector<std::shared_ptr<Waiter>> answered;
     {
       const std::lock_guard<std::mutex> lock(mutex_);
+      has_responded_ = true;
       for (v1::PipelinedResult& result : *response.mutable_results()) {
         if (const auto found = waiters_.find(result.tag()); found != waiters_.end()) {
           found->second->result = std::move(result);
@@ -161,7 +172,9 @@ class WritePipeline::Stream {
     }
   }
 
+  CallBatcher& batcher_;
   const std::shared_ptr<grpc::Channel> channel_;
+  const TimePoint start_ = Steady::now();
   grpc::ClientContext context_;
 
   std::mutex mutex_;  // guards all below but the thread
@@ -170,8 +183,8 @@ class WritePipeline::Stream {
   uint64_t last_tag_ = 0;
   uint64_t sent_tag_ = 0;
   bool is_closed_ = false;  // takes no more writes
+  bool has_responded_ = false;
   std::optional<grpc::Status> end_;
-  TimePoint unknown_until_;
 
   std::thread thread_;  // last, because it uses the other members
 };
@@ -187,7 +200,7 @@ std::shared_ptr<WritePipeline::Stream> WritePipeline::StreamOn(
   std::shared_ptr<Stream> replaced;  // ends after the lock is released
   const std::lock_guard<std::mutex> lock(mutex_);
   if (stream_ == nullptr || !stream_->Serves(channel)) {
-    replaced = std::exchange(stream_, std::make_shared<Stream>(channel));
+    replaced = std::exchange(stream_, std::make_shared<Stream>(*this, channel));
   }
   return stream_;
 }

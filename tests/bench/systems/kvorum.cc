@@ -96,7 +96,7 @@ class Kvorum : public System {
       case Work::kClient:
       case Work::kClientUnary: {
         client::ControllerClient client(cluster_.MakeClient()->endpoints(),
-                                        {.pipelines_writes = work == Work::kClient});
+                                        {.batches_calls = work == Work::kClient});
         return RunThreads(client, options);
       }
       case Work::kBatch:

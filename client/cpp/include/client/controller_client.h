@@ -41,9 +41,12 @@ struct ControllerClientOptions {
   // read before, wherever that was: they carry its position as `min_position`, for which the node
   // waits.
   bool reads_own_writes = false;
-  // Calls of Commit, PutEntry and DeleteEntry that overlap share one stream. Turn it off behind a
+  // Lets batched calls of Commit, PutEntry and DeleteEntry share one stream. Turn it off behind a
   // proxy that does not pass streams in both directions.
   bool pipelines_writes = true;
+  // Batches those writes while four or more overlap. Each call keeps its
+  // own request id, deadline, error and retries.
+  bool batches_calls = true;
 };
 
 struct CallOptions {
