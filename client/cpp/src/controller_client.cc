@@ -7,6 +7,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "client/cpp/src/get_batcher.h"
 #include "client/random_id.h"
 #include "client/record_text.h"
 #include "client/write_pipeline.h"
@@ -30,6 +31,9 @@
 
 namespace kvorum::client {
 namespace {
+
+// A longer name is invalid, and many of them would make a batch too large.
+constexpr size_t kMaxBatchedNameBytes = 1024;
 
 // A write that may wait for brokers.
 template <typename Request>
@@ -150,6 +154,25 @@ Attempt Pipelined(WritePipeline& pipeline, const Request& request, Response& res
   };
 }
 
+// An attempt that joins a batch while other gets are under way, and else is `own_call`. If the
+// batch reports an error for the key, the attempt succeeds and sets `key_status`.
+Attempt Batched(GetBatcher& batcher, const v1::GetEntryRequest& request,
+                v1::GetEntryResponse& response, v1::ItemStatus& key_status, Attempt own_call) {
+  return [&, own_call = std::move(own_call)](const std::shared_ptr<grpc::Channel>& channel,
+                                             grpc::ClientContext& context) {
+    const CallBatcher::Caller caller(batcher);
+    std::optional<GetBatcher::Answer> answer =
+        caller.has_company() ? batcher.Get(channel, request, FromGrpcTime(context.raw_deadline()))
+                             : std::nullopt;
+    if (!answer.has_value()) {
+      return own_call(channel, context);
+    }
+    response = std::move(answer->response);
+    key_status = std::move(answer->status);
+    return grpc::Status();
+  };
+}
+
 // Every method of the schema is a call of this client, but for two that stay open.
 struct EveryCall : ControllerClient {
   void HoldSession();     // BrokerSession's
@@ -166,7 +189,8 @@ ControllerClient::ControllerClient(std::shared_ptr<Endpoints> endpoints,
                                    ControllerClientOptions options)
     : endpoints_(std::move(endpoints)),
       options_(std::move(options)),
-      pipeline_(std::make_shared<WritePipeline>()) {}
+      pipeline_(std::make_shared<WritePipeline>()),
+      gets_(std::make_shared<GetBatcher>(endpoints_->call_timer())) {}
 
 template <typename Stub, typename Request, typename Response>
 Result<Response> ControllerClient::Call(grpc::Status (Stub::*method)(grpc::ClientContext*,
@@ -250,6 +274,12 @@ Result<Response> ControllerClient::CallOnce(grpc::Status (Stub::*method)(grpc::C
       attempt = Pipelined(*pipeline_, request, response, std::move(attempt));
     }
   }
+  v1::ItemStatus key_status;
+  if constexpr (std::is_same_v<Request, v1::GetEntryRequest>) {
+    if (may_batch && request.key().size() + request.namespace_().size() <= kMaxBatchedNameBytes) {
+      attempt = Batched(*gets_, request, response, key_status, std::move(attempt));
+    }
+  }
   const Result<std::string> answered_by = RunCall(*endpoints_, plan, attempt);
   if (!answered_by.ok()) {
     return answered_by.error();
@@ -261,6 +291,11 @@ Result<Response> ControllerClient::CallOnce(grpc::Status (Stub::*method)(grpc::C
   }
   last_position_.Note(header.applied());
   endpoints_->seen().Note(header.applied());
+  if (key_status.code() != 0) {
+    CallError error = ItemError(key_status);
+    error.node_id = header.node_id();
+    return error;
+  }
   return response;
 }
 

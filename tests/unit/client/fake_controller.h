@@ -22,6 +22,7 @@
 #include "kvorum/v1/broker.grpc.pb.h"
 #include "kvorum/v1/entry.grpc.pb.h"
 #include "kvorum/v1/metadata.grpc.pb.h"
+#include "kvorum/v1/pipeline.grpc.pb.h"
 #include "kvorum/v1/quorum.grpc.pb.h"
 #include "kvorum/v1/stream.grpc.pb.h"
 #include "kvorum/v1/topic.grpc.pb.h"
@@ -159,6 +160,8 @@ class FakeController {
   std::function<grpc::Status(const v1::DescribeQuorumRequest&, v1::DescribeQuorumResponse&)>
       on_describe_quorum;
   std::function<grpc::Status(const v1::SubscribeRequest&, FakeStream&)> on_subscribe;
+  using PipelineCall = grpc::ServerReaderWriter<v1::WriteResponse, v1::WriteRequest>;
+  std::function<grpc::Status(PipelineCall&)> on_pipeline;
 
   explicit FakeController(const std::string& address = "127.0.0.1",
                           const std::shared_ptr<grpc::ServerCredentials>& credentials =
@@ -168,7 +171,8 @@ class FakeController {
         broker_(*this),
         metadata_(*this),
         quorum_(*this),
-        stream_(*this) {
+        stream_(*this),
+        pipeline_(*this) {
     grpc::ServerBuilder builder;
     int port = 0;
     builder.AddListeningPort(address + ":0", credentials, &port);
@@ -178,6 +182,7 @@ class FakeController {
     builder.RegisterService(&metadata_);
     builder.RegisterService(&quorum_);
     builder.RegisterService(&stream_);
+    builder.RegisterService(&pipeline_);
     server_ = builder.BuildAndStart();
     endpoint_ = fmt::format("{}:{}", address, port);
   }
@@ -296,6 +301,18 @@ class FakeController {
    private:
     FakeController& owner_;
   };
+  class Pipeline final : public v1::PipelineService::Service {
+   public:
+    explicit Pipeline(FakeController& owner) : owner_(owner) {}
+    grpc::Status Write(Context*, PipelineCall* call) override {
+      // Without a handler, this is a controller that lacks the service.
+      if (!owner_.on_pipeline) return {grpc::StatusCode::UNIMPLEMENTED, ""};
+      return owner_.Answer(owner_.on_pipeline, *call);
+    }
+
+   private:
+    FakeController& owner_;
+  };
 
   Entry entry_;
   Topic topic_;
@@ -303,6 +320,7 @@ class FakeController {
   Metadata metadata_;
   Quorum quorum_;
   Stream stream_;
+  Pipeline pipeline_;
   std::atomic<int> call_count_{0};
   std::string endpoint_;
   std::unique_ptr<grpc::Server> server_;

@@ -28,6 +28,7 @@
 
 namespace kvorum::client {
 
+class GetBatcher;
 class WritePipeline;
 
 // What every controller takes; a larger request is refused here, before anything is sent.
@@ -44,7 +45,7 @@ struct ControllerClientOptions {
   // Lets batched calls of Commit, PutEntry and DeleteEntry share one stream. Turn it off behind a
   // proxy that does not pass streams in both directions.
   bool pipelines_writes = true;
-  // Batches those writes while four or more overlap. Each call keeps its
+  // Batches those writes, and calls of GetEntry, while four or more overlap. Each call keeps its
   // own request id, deadline, error and retries.
   bool batches_calls = true;
 };
@@ -261,6 +262,7 @@ class ControllerClient {
   const std::shared_ptr<Endpoints> endpoints_;
   const ControllerClientOptions options_;
   const std::shared_ptr<WritePipeline> pipeline_;
+  const std::shared_ptr<GetBatcher> gets_;
   NewestPosition last_position_;
 };
 
