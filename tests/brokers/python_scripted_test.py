@@ -110,6 +110,17 @@ class ScriptedTest(unittest.TestCase):
         self.assertEqual(steps, [(10, "a"), (12, "ab")])
         self.assertGreater(time.monotonic() - start, 0.7)  # a lower bound; seven initial pauses take 0.14 s
 
+    def test_a_stream_begins_like_a_read_unless_it_is_a_brokers(self):
+        client = self.connect(Subscribe=[BEGIN], Put=[v1.PutEntryResponse(header={"applied": at(7)})])
+        put(client, "a")
+        for feed in (client.watch("a"), kvorum.Watch(client), kvorum.Watch(client, v1.SubscribeRequest(broker_id=1))):
+            with feed:
+                next(feed)
+        read = v1.ReadOptions(consistency=v1.CONSISTENCY_LINEARIZABLE, min_position=at(7))
+        requests = self.sent("Subscribe", v1.SubscribeRequest)
+        self.assertEqual([(request.start, request.skip_empty_commits) for request in requests],
+                         [(read, True), (read, False), (v1.ReadOptions(), False)])
+
     def test_a_gap_is_mended_by_a_snapshot(self):
         for gap in (commit(11, "x"), {"bookmark": {"position": at(11)}}):
             self.assertEqual(self.follow([*BEGIN, gap], [FRESH, *snapshot(20, "b")]), [(10, "a"), (20, "b")])

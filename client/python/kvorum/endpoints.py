@@ -73,6 +73,10 @@ class Endpoints:
         self._members = MemberFinder(self.configured, self.connect, lambda endpoint: setattr(self, "leader", endpoint))
         self.loop = Loop()
 
+    @property
+    def candidates(self) -> list[str]:
+        return self._members.candidates
+
     def in_turn(self, turn: int) -> str:
         """Cycles through the configured endpoints and then the learned ones."""
         return self._members.candidates[turn % len(self._members.candidates)]

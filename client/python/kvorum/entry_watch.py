@@ -25,6 +25,10 @@ class EntryEvent(NamedTuple):
         return self.value.decode()
 
 
+def watch_request(wanted: v1.EntryRange) -> v1.SubscribeRequest:
+    return v1.SubscribeRequest(filter=v1.SubscribeFilter(kinds=["entry"], entries=[wanted]), skip_empty_commits=True)
+
+
 class EntryWatch(Feed[EntryEvent]):
     """Yields a put for each existing entry, then each change in commit order. For one reader.
 
@@ -35,8 +39,7 @@ class EntryWatch(Feed[EntryEvent]):
     def __init__(self, client: "BaseClient", wanted: v1.EntryRange) -> None:
         super().__init__(client._loop)
         self._timeout, self._range = client.timeout, wanted
-        request = v1.SubscribeRequest(filter=v1.SubscribeFilter(kinds=["entry"], entries=[wanted]))
-        self._subscription = Subscription(client, request)
+        self._subscription = Subscription(client, watch_request(wanted))
         self._subscription._changed = self._changed
         self._events: deque[EntryEvent] = deque()
         self._known: dict[str, EntryEvent] = {}  # the last put of each existing entry

@@ -11,6 +11,7 @@ from typing import Iterator, NamedTuple
 from . import v1
 from .client import BaseClient
 from .entries import put_request, to_bytes
+from .entry_watch import watch_request
 from .errors import CallError, Failure, UnavailableTimeout, classify
 from .loop import Feed, Scope
 from .methods import Methods
@@ -239,8 +240,7 @@ class Election(Feed[Leader]):
     def __init__(self, client: BaseClient, key: str, *, namespace: str = "") -> None:
         super().__init__(client._loop)
         self._client, self._namespace, self._key = client, namespace, key
-        only = v1.SubscribeFilter(kinds=["entry"], entries=[v1.EntryRange(namespace=namespace, prefix=key, exact=True)])
-        self._watch = Watch(client, v1.SubscribeRequest(filter=only))
+        self._watch = Watch(client, watch_request(v1.EntryRange(namespace=namespace, prefix=key, exact=True)))
         self._changed = self._watch._changed
         self._told: Leader | None = None
 

@@ -14,6 +14,7 @@ from .outage import OutageLog, log
 from .retry import backoff
 from .snapshot import copy_of
 from .stream_assembler import BrokenPromise, StreamAssembler, Update
+from .stream_start import StreamStart
 
 if TYPE_CHECKING:
     from .client import BaseClient
@@ -29,7 +30,7 @@ class Subscription(Feed[Update]):
 
     `request` has the filter, the position to resume from, and so on. After a failure the stream is
     resumed on another controller. Iteration raises CallError if the cluster permanently refuses the
-    request.
+    request. Unless it is a broker's, the first snapshot has every write that was acknowledged before.
     """
 
     def __init__(self, client: "BaseClient", request: v1.SubscribeRequest | None = None) -> None:
@@ -69,11 +70,17 @@ class Subscription(Feed[Update]):
         turns = map(self._endpoints.in_turn, itertools.count(random.randrange(len(configured))))
         hint, pauses = "", backoff(0.02, 0.5)
         outage = OutageLog("follow the metadata")
+        start = StreamStart(self._client.timeout)
         while True:
             self.endpoint = hint or next(turns)
             self._was_turned_away = False
+            needs_snapshot = self._assembler.position is None
             try:
-                hint = await self._follow()
+                hint = await self._follow(start)
+                if not needs_snapshot or self.is_live:
+                    start = StreamStart(self._client.timeout)
+                elif self._begins_like_a_read():
+                    start.note_failure(self.endpoint, self._endpoints.candidates)
                 if self.is_live and not self._was_turned_away:
                     pauses = backoff(0.02, 0.5)
                     outage.succeeded()
@@ -85,22 +92,29 @@ class Subscription(Feed[Update]):
             log.info("the stream of %s ended: %s", self.endpoint, self.last_error)
             await asyncio.sleep(next(pauses))
 
-    def _next_request(self) -> v1.SubscribeRequest:
+    def _begins_like_a_read(self) -> bool:
+        request = self._request
+        return not (request.HasField("start") or request.HasField("broker_id")
+                    or request.filter.HasField("hosted_by_node"))
+
+    def _next_request(self, start: StreamStart) -> v1.SubscribeRequest:
         request = copy_of(self._request)
         request.ClearField("resume_from")
         request.resume_filter_id = 0
         if self._assembler.position is not None:
             request.resume_from.CopyFrom(self._assembler.position)
             request.resume_filter_id = self._assembler.filter_id
+        elif self._begins_like_a_read():
+            request.start.CopyFrom(start.options(self._client.last_position))
         if (epoch := self._broker_epoch()) >= 0:
             request.broker_epoch = epoch
         return request
 
-    async def _follow(self) -> str:
+    async def _follow(self, start: StreamStart) -> str:
         """Reads one stream to its end. Returns the next endpoint, or "" for any."""
         try:
             connection = await self._endpoints.connect(self.endpoint, math.inf)
-            request = self._next_request().SerializeToString()
+            request = self._next_request(start).SerializeToString()
             with connection.stream(SUBSCRIBE, request) as stream:
                 return await self._read(stream)
         except BrokenPromise as problem:
