@@ -8,7 +8,8 @@ import warnings
 import weakref
 from typing import Any, Callable, Coroutine, Iterable, Mapping, TypeVar
 
-from . import entries, v1
+from . import entries, stored, v1
+from .batch_watch import BatchWatch
 from .endpoints import Endpoints, parse_endpoints
 from .entry_watch import EntryWatch
 from .errors import CallError
@@ -17,6 +18,7 @@ from .methods import Method, Methods, Request, Response
 from .retry import ATTEMPT_S, Kind, Plan, run_call
 from .snapshot import copy_of, has_reached
 from .tls import Tls
+from .transaction import Committed, Transaction, delete_range
 
 C = TypeVar("C", bound="BaseClient")
 MAX_REQUEST_BYTES = (4 << 20) + (256 << 10)  # the limit that every controller accepts
@@ -37,7 +39,12 @@ class BaseClient(Methods):
     get = entries.Operation(entries.get)
     delete = entries.Operation(entries.delete)
     delete_prefix = entries.Operation(entries.delete_prefix)
+    delete_range = entries.Operation(delete_range)
     list = entries.Operation(entries.list_prefix)
+    stat = entries.Operation(stored.stat)
+    get_many = entries.Operation(stored.get_many)
+    scan = entries.Operation(stored.scan)
+    count = entries.Operation(stored.count)
 
     def __init__(self, endpoints: str | Iterable[str] = "localhost:7400", *, tls: Tls | None = None,
                  cluster_id: str = "", timeout: float = 10.0, reads_own_writes: bool = False,
@@ -68,6 +75,16 @@ class BaseClient(Methods):
             raise ValueError("pass either a non-empty key or a prefix to watch()")
         return EntryWatch(self, v1.EntryRange(namespace=namespace, prefix=key or prefix, exact=prefix is None))
 
+    def watch_batches(self, prefix: str, *, since: v1.Position | None = None, exact: bool = False,
+                      namespace: str = "") -> BatchWatch:
+        """Returns one batch of events for each commit under a prefix, or on that one key if `exact`.
+
+        It begins with a snapshot, or else with the first change after `since`, such as a page's position.
+        """
+        if exact and not prefix:
+            raise ValueError("pass a non-empty key to watch_batches() with exact=True")
+        return BatchWatch(self, v1.EntryRange(namespace=namespace, prefix=prefix, exact=exact), since)
+
     async def _call(self, method: Method[Request, Response], request: Request, *, timeout: float | None = None,
                     endpoint: str = "", attempt_s: float = ATTEMPT_S) -> Response:
         start = time.monotonic()
@@ -81,6 +98,8 @@ class BaseClient(Methods):
         pinned = endpoint and parse_endpoints([endpoint])[0]
         response = await self._send(method, Plan(method.path, sent.SerializeToString(), method.kind, deadline,
                                                  attempt_s, pinned, sent if method.kind is Kind.ONCE else None))
+        if isinstance(request, v1.ListEntriesRequest):
+            _check_selection(request, response)
         propagation = _header(response).propagation
         while propagation.outcome == v1.Propagation.OUTCOME_LEADER_CHANGED and not pinned:
             ask = v1.AwaitAppliedRequest(cluster_id=sent.cluster_id, position=propagation.position, wait=wait.wait,
@@ -134,6 +153,12 @@ def _close_dropped(endpoints: Endpoints) -> None:
         warnings.warn(f"unclosed Kvorum client for {','.join(endpoints.configured)}", ResourceWarning)
 
 
+def _check_selection(request: v1.ListEntriesRequest, response: Any) -> None:
+    if request.selection.ByteSize() and not response.HasField("selection"):
+        raise CallError("FAILED_PRECONDITION", "the controller is too old for the options of this list; upgrade it",
+                        "UNSUPPORTED_VERSION")
+
+
 def _header(response: Any) -> v1.ResponseHeader:
     header: v1.ResponseHeader = response.header
     return header
@@ -147,6 +172,10 @@ class Client(BaseClient):
 
     def _execute(self, function: Callable[..., Coroutine[Any, Any, Any]], /, *arguments: Any, **options: Any) -> Any:
         return self._loop.run(function(self, *arguments, **options))
+
+    def transaction(self, *, namespace: str = "") -> Transaction[Committed]:
+        """Begins a transaction. Nothing is sent before its `commit`."""
+        return Transaction(self._execute, namespace)
 
     def close(self) -> None:
         """Reports open sessions and locks as lost, waits for their callbacks, releases them, and disconnects."""
@@ -169,6 +198,10 @@ class AsyncClient(BaseClient):
     async def _execute(self, function: Callable[..., Coroutine[Any, Any, Any]], /, *arguments: Any,
                        **options: Any) -> Any:
         return await self._loop.run_async(function(self, *arguments, **options))
+
+    def transaction(self, *, namespace: str = "") -> Transaction[Coroutine[Any, Any, Committed]]:
+        """Begins a transaction. Nothing is sent before its `commit` is awaited."""
+        return Transaction(self._execute, namespace)
 
     async def close(self) -> None:
         """Does the same as Client.close. The shutdown continues if the caller is cancelled."""

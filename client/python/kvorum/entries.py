@@ -1,5 +1,6 @@
 """Reads and writes entries by key or prefix, without request messages."""
 import functools
+import math
 from typing import TYPE_CHECKING, Any, Callable, Concatenate, Coroutine, Generic, NamedTuple, ParamSpec, TypeVar
 from typing import overload
 
@@ -13,6 +14,8 @@ if TYPE_CHECKING:
 P = ParamSpec("P")
 T = TypeVar("T")
 MAX_LIST_RESTARTS = 3
+MAX_NAMES = 1000  # in one request
+MAX_TTL_S = 3650 * 86400
 
 
 class KeyValue(NamedTuple):
@@ -57,20 +60,51 @@ def put_request(namespace: str, key: str, value: bytes | str) -> v1.PutEntryRequ
     return v1.PutEntryRequest(namespace=namespace, key=key, value=to_bytes(value))
 
 
+def put_operation(namespace: str, key: str, value: bytes | str, expected_version: int | None,
+                  ttl: float | None) -> v1.Operation:
+    fields: dict[str, Any] = {"namespace": namespace, "key": key, "value": to_bytes(value),
+                              "expected_version": expected_version}
+    if ttl is None:
+        return v1.Operation(put_entry=v1.PutEntryRequest(**fields))
+    if not 0 < ttl <= MAX_TTL_S:
+        raise ValueError(f"ttl is {ttl}; give seconds, more than 0 and at most ten years")
+    request = v1.PutExpiringEntryRequest(**fields)
+    request.ttl.seconds = math.ceil(ttl)
+    return v1.Operation(put_expiring_entry=request)
+
+
+def writes_condition(namespace: str, key: str, count: int) -> v1.Precondition:
+    return v1.Precondition(entry_writes=v1.Precondition.EntryWrites(namespace=namespace, key=key, write_count=count))
+
+
+def _conditions(namespace: str, key: str, writes: int | None, guard: v1.Precondition | None) -> list[v1.Precondition]:
+    return ([] if guard is None else [guard]) + ([] if writes is None else [writes_condition(namespace, key, writes)])
+
+
+async def _commit(client: "BaseClient", conditions: list[v1.Precondition],
+                  operation: v1.Operation) -> v1.OperationResult:
+    response = await client._call(Methods.commit, v1.CommitRequest(preconditions=conditions, operations=[operation]))
+    result: v1.OperationResult = response.results[0]
+    return result
+
+
 async def put(client: "BaseClient", key: str, value: bytes | str, *, namespace: str = "",
-              expected_version: int | None = None, guard: v1.Precondition | None = None) -> int:
+              expected_version: int | None = None, guard: v1.Precondition | None = None,
+              expected_writes: int | None = None, ttl: float | None = None) -> int:
     """Writes an entry and returns its new version. A str is encoded as UTF-8.
 
     expected_version: fail with INVALID_UPDATE_VERSION unless the entry has this version; 0 means it must not exist.
+    expected_writes: the same for the entry's `write_count`.
     guard: `lock.guard`, to fail with LOCK_NOT_HELD unless that lock is still held.
+    ttl: delete the entry after this many seconds. A put without it makes the entry permanent.
     """
-    request = put_request(namespace, key, value)
-    if expected_version is not None:
-        request.expected_version = expected_version
-    if guard is None:
+    conditions = _conditions(namespace, key, expected_writes, guard)
+    if not conditions and ttl is None:
+        request = v1.PutEntryRequest(namespace=namespace, key=key, value=to_bytes(value),
+                                     expected_version=expected_version)
         return (await client._call(Methods.put_entry, request)).version
-    commit = v1.CommitRequest(preconditions=[guard], operations=[v1.Operation(put_entry=request)])
-    return int((await client._call(Methods.commit, commit)).results[0].put_entry.version)
+    result = await _commit(client, conditions, put_operation(namespace, key, value, expected_version, ttl))
+    return int(result.put_entry.version or result.put_expiring_entry.version)
 
 
 async def get(client: "BaseClient", key: str, *, namespace: str = "") -> KeyValue | None:
@@ -85,15 +119,14 @@ async def get(client: "BaseClient", key: str, *, namespace: str = "") -> KeyValu
 
 
 async def delete(client: "BaseClient", key: str, *, namespace: str = "", expected_version: int | None = None,
-                 guard: v1.Precondition | None = None) -> bool:
+                 guard: v1.Precondition | None = None, expected_writes: int | None = None) -> bool:
     """Deletes an entry. Returns False if it did not exist. `put` explains the conditions."""
     request = v1.DeleteEntryRequest(namespace=namespace, key=key, expected_version=expected_version)
     try:
-        if guard is None:
-            await client._call(Methods.delete_entry, request)
+        if conditions := _conditions(namespace, key, expected_writes, guard):
+            await _commit(client, conditions, v1.Operation(delete_entry=request))
         else:
-            commit = v1.CommitRequest(preconditions=[guard], operations=[v1.Operation(delete_entry=request)])
-            await client._call(Methods.commit, commit)
+            await client._call(Methods.delete_entry, request)
     except CallError as error:
         if error.reason == "UNKNOWN_KEY":
             return False
@@ -103,22 +136,37 @@ async def delete(client: "BaseClient", key: str, *, namespace: str = "", expecte
 
 async def delete_prefix(client: "BaseClient", prefix: str, *, namespace: str = "",
                         guard: v1.Precondition | None = None) -> int:
-    """Deletes the entries under a non-empty prefix one at a time, except locks. Returns how many it deleted."""
+    """Deletes any number of entries under a non-empty prefix, except locks. Returns how many it deleted.
+
+    It lists the keys and deletes them in groups, so it is not atomic.
+    """
     if not prefix:
         raise ValueError("the prefix is empty, which would delete every entry of the namespace")
-    found = await _read_pages(client, v1.ListEntriesRequest(namespace=namespace, prefix=prefix, keys_only=True))
-    return sum([await delete(client, entry.key, namespace=namespace, guard=guard)
-                for entry in found if not entry.lock_number])
+    pages = await read_pages(client, v1.ListEntriesRequest(namespace=namespace, prefix=prefix, keys_only=True))
+    keys = [entry.key for page in pages for entry in page.entries if not entry.lock_number]
+    return sum([await _delete_group(client, namespace, keys[first:first + MAX_NAMES], guard)
+                for first in range(0, len(keys), MAX_NAMES)])
+
+
+async def _delete_group(client: "BaseClient", namespace: str, keys: list[str], guard: v1.Precondition | None) -> int:
+    request = v1.DeleteEntriesRequest(names=[v1.EntryKey(namespace=namespace, key=key) for key in keys])
+    try:
+        result = await _commit(client, [] if guard is None else [guard], v1.Operation(delete_entries=request))
+        return int(result.delete_entries.deleted_count)
+    except CallError as error:
+        if error.reason != "INVALID_REQUEST":  # from a controller that lacks the operation
+            raise
+    return sum([await delete(client, key, namespace=namespace, guard=guard) for key in keys])
 
 
 async def list_prefix(client: "BaseClient", prefix: str = "", *, namespace: str = "") -> list[KeyValue]:
     """Returns all entries under a prefix, sorted by key, as they were at one moment."""
-    found = await _read_pages(client, v1.ListEntriesRequest(namespace=namespace, prefix=prefix))
-    return [KeyValue(entry.key, entry.value, entry.version) for entry in found]
+    pages = await read_pages(client, v1.ListEntriesRequest(namespace=namespace, prefix=prefix))
+    return [KeyValue(entry.key, entry.value, entry.version) for page in pages for entry in page.entries]
 
 
-async def _read_pages(client: "BaseClient", request: v1.ListEntriesRequest) -> list[v1.Entry]:
-    found: list[v1.Entry] = []
+async def read_pages(client: "BaseClient", request: v1.ListEntriesRequest) -> list[v1.ListEntriesResponse]:
+    pages: list[v1.ListEntriesResponse] = []
     restarts = 0
     while True:
         try:
@@ -126,9 +174,9 @@ async def _read_pages(client: "BaseClient", request: v1.ListEntriesRequest) -> l
         except CallError as error:
             if error.reason != "PAGE_TOKEN_EXPIRED" or restarts == MAX_LIST_RESTARTS:
                 raise
-            found, restarts, request.page.page_token = [], restarts + 1, ""
+            pages, restarts, request.page.page_token = [], restarts + 1, ""
             continue
-        found += response.entries
+        pages.append(response)
         if not response.page.next_page_token:
-            return found
+            return pages
         request.page.page_token = response.page.next_page_token

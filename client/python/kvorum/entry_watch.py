@@ -1,7 +1,7 @@
 """Turns the metadata stream into put and delete events for a key or a prefix."""
 import time
 from collections import deque
-from typing import TYPE_CHECKING, AsyncIterator, Iterator, Literal, NamedTuple
+from typing import TYPE_CHECKING, AsyncIterator, Iterator, Literal, NamedTuple, TypeVar
 
 from . import v1
 from .errors import CallError
@@ -11,6 +11,8 @@ from .subscription import Subscription
 
 if TYPE_CHECKING:
     from .client import BaseClient
+
+T = TypeVar("T")
 
 
 class EntryEvent(NamedTuple):
@@ -29,7 +31,64 @@ def watch_request(wanted: v1.EntryRange) -> v1.SubscribeRequest:
     return v1.SubscribeRequest(filter=v1.SubscribeFilter(kinds=["entry"], entries=[wanted]), skip_empty_commits=True)
 
 
-class EntryWatch(Feed[EntryEvent]):
+class EntryFeed(Feed[T]):
+    """Follows one range of entries. A `for` loop opens it if it is not open, and then closes it at its end."""
+
+    def __init__(self, client: "BaseClient", request: v1.SubscribeRequest) -> None:
+        super().__init__(client._loop)
+        self._timeout, self._range = client.timeout, request.filter.entries[0]
+        self._subscription = Subscription(client, request)
+        self._subscription._changed = self._changed
+        self._items: deque[T] = deque()
+
+    def _apply(self, update: Update) -> None:
+        """Appends the items that result from `update`."""
+        raise NotImplementedError
+
+    def _is_watched(self, record: v1.EntryRecord | v1.RemoveEntryRecord) -> bool:
+        """Checks the range again, because a controller of the first release ignores it."""
+        matches = record.key == self._range.prefix if self._range.exact else record.key.startswith(self._range.prefix)
+        return bool(matches and record.namespace == self._range.namespace)
+
+    async def _run(self) -> None:
+        await self._subscription._run()
+
+    async def _started(self) -> None:
+        if not await self._changed.until(lambda: self._has_more() or self._subscription.is_live or self._is_over,
+                                         time.monotonic() + self._timeout):
+            raise CallError("UNAVAILABLE", f"cannot start the watch: {self._subscription.last_error or 'no answer'}")
+        self._check()
+
+    def _has_more(self) -> bool:
+        return bool(self._items) or self._subscription._has_more()
+
+    def _take(self) -> T | None:
+        while not self._items and (update := self._subscription._take()) is not None:
+            self._apply(update)
+        return self._items.popleft() if self._items else None
+
+    def __iter__(self) -> Iterator[T]:  # type: ignore[override]
+        return self if self._task is not None else self._open_and_iterate()
+
+    def __aiter__(self) -> AsyncIterator[T]:  # type: ignore[override]
+        return self if self._task is not None else self._open_and_iterate_async()
+
+    def _open_and_iterate(self) -> Iterator[T]:
+        try:
+            yield from iter(self.open().__next__, None)
+        finally:
+            self._exit_soon(False)  # must not block, because the garbage collector may run this on any thread
+
+    async def _open_and_iterate_async(self) -> AsyncIterator[T]:
+        try:
+            await self.open_async()
+            while event := await anext(self, None):
+                yield event
+        finally:
+            self._exit_soon(False)
+
+
+class EntryWatch(EntryFeed[EntryEvent]):
     """Yields a put for each existing entry, then each change in commit order. For one reader.
 
     If the stream cannot be resumed after an outage, the watch yields the difference to the current state.
@@ -37,29 +96,9 @@ class EntryWatch(Feed[EntryEvent]):
     """
 
     def __init__(self, client: "BaseClient", wanted: v1.EntryRange) -> None:
-        super().__init__(client._loop)
-        self._timeout, self._range = client.timeout, wanted
-        self._subscription = Subscription(client, watch_request(wanted))
-        self._subscription._changed = self._changed
-        self._events: deque[EntryEvent] = deque()
+        super().__init__(client, watch_request(wanted))
         self._known: dict[str, EntryEvent] = {}  # the last put of each existing entry
         self._incoming: dict[str, EntryEvent] = {}  # the same, for an incomplete snapshot
-
-    async def _run(self) -> None:
-        await self._subscription._run()
-
-    async def _started(self) -> None:
-        if not await self._changed.until(lambda: self._has_more() or self._is_over, time.monotonic() + self._timeout):
-            raise CallError("UNAVAILABLE", f"cannot start the watch: {self._subscription.last_error or 'no answer'}")
-        self._check()
-
-    def _has_more(self) -> bool:
-        return bool(self._events) or self._subscription._has_more()
-
-    def _take(self) -> EntryEvent | None:
-        while not self._events and (update := self._subscription._take()) is not None:
-            self._apply(update)
-        return self._events.popleft() if self._events else None
 
     def _apply(self, update: Update) -> None:
         if isinstance(update, SnapshotBegin):
@@ -68,44 +107,19 @@ class EntryWatch(Feed[EntryEvent]):
             self._incoming.update((event.key, event) for event in map(self._event, update.records) if event)
         elif isinstance(update, Commit):
             for event in filter(None, map(self._event, update.records)):
-                self._events.append(event)
+                self._items.append(event)
                 if event.type == "put":
                     self._known[event.key] = event
                 else:
                     self._known.pop(event.key, None)
         else:
             before, self._known, self._incoming = self._known, self._incoming, {}
-            self._events += [EntryEvent("delete", key) for key in sorted(before.keys() - self._known.keys())]
-            self._events += [event for key, event in sorted(self._known.items()) if before.get(key) != event]
+            self._items += [EntryEvent("delete", key) for key in sorted(before.keys() - self._known.keys())]
+            self._items += [event for key, event in sorted(self._known.items()) if before.get(key) != event]
 
     def _event(self, record: v1.MetadataRecord) -> EntryEvent | None:
-        """Checks the range again, because a controller of the first release ignores it."""
-        if record.HasField("entry"):
-            entry = record.entry
-            namespace, event = entry.namespace, EntryEvent("put", entry.key, entry.value, entry.version)
-        elif record.HasField("remove_entry"):
-            namespace, event = record.remove_entry.namespace, EntryEvent("delete", record.remove_entry.key)
-        else:
-            return None
-        matches = event.key == self._range.prefix if self._range.exact else event.key.startswith(self._range.prefix)
-        return event if matches and namespace == self._range.namespace else None
-
-    def __iter__(self) -> Iterator[EntryEvent]:  # type: ignore[override]
-        return self if self._task is not None else self._open_and_iterate()
-
-    def __aiter__(self) -> AsyncIterator[EntryEvent]:  # type: ignore[override]
-        return self if self._task is not None else self._open_and_iterate_async()
-
-    def _open_and_iterate(self) -> Iterator[EntryEvent]:
-        try:
-            yield from iter(self.open().__next__, None)
-        finally:
-            self._exit_soon(False)  # must not block, because the garbage collector may run this on any thread
-
-    async def _open_and_iterate_async(self) -> AsyncIterator[EntryEvent]:
-        try:
-            await self.open_async()
-            while event := await anext(self, None):
-                yield event
-        finally:
-            self._exit_soon(False)
+        if record.HasField("entry") and self._is_watched(entry := record.entry):
+            return EntryEvent("put", entry.key, entry.value, entry.version)
+        if record.HasField("remove_entry") and self._is_watched(record.remove_entry):
+            return EntryEvent("delete", record.remove_entry.key)
+        return None

@@ -9,6 +9,7 @@ from google.protobuf.message import DecodeError
 from .v1.rpc_error_details_pb2 import ErrorInfo, RetryInfo
 from .v1.rpc_status_pb2 import Status
 
+CODE_NAMES = {code.value[0]: code.name for code in grpc.StatusCode}
 # Any other code may come from a broken connection, which leaves the request's outcome unknown.
 REFUSING_CODES = ("INVALID_ARGUMENT", "UNIMPLEMENTED", "UNAUTHENTICATED", "PERMISSION_DENIED")
 REFUSING_REASONS = ("INCONSISTENT_CLUSTER_ID", "UNSUPPORTED_VERSION")

@@ -56,6 +56,10 @@ class Methods:
     put_entry = Method(v1.PutEntryRequest, v1.PutEntryResponse, Kind.ONCE)
     get_entry = Method(v1.GetEntryRequest, v1.GetEntryResponse, Kind.READ)
     delete_entry = Method(v1.DeleteEntryRequest, v1.DeleteEntryResponse, Kind.ONCE)
+    get_entries = Method(v1.GetEntriesRequest, v1.GetEntriesResponse, Kind.READ)
+    put_expiring_entry = Method(v1.PutExpiringEntryRequest, v1.PutExpiringEntryResponse, Kind.ONCE)
+    delete_entries = Method(v1.DeleteEntriesRequest, v1.DeleteEntriesResponse, Kind.ONCE)
+    alter_entry_limits = Method(v1.AlterEntryLimitsRequest, v1.AlterEntryLimitsResponse, Kind.ONCE)
     list_entries = Method(v1.ListEntriesRequest, v1.ListEntriesResponse, Kind.READ)
     list_entry_namespaces = Method(v1.ListEntryNamespacesRequest, v1.ListEntryNamespacesResponse, Kind.READ)
 

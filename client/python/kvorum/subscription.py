@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING, Callable
 
 from . import v1
 from .connection import Stream
-from .errors import CallError, Failure, classify
+from .errors import CallError, Failure, classify, reset_error
 from .loop import Feed
 from .outage import OutageLog, log
 from .retry import backoff
 from .snapshot import copy_of
-from .stream_assembler import BrokenPromise, StreamAssembler, Update
+from .stream_assembler import BrokenPromise, SnapshotBegin, StreamAssembler, Update
 from .stream_start import StreamStart
 
 if TYPE_CHECKING:
@@ -43,6 +43,7 @@ class Subscription(Feed[Update]):
         self._assembler = StreamAssembler(resume_from, self._request.resume_filter_id)
         self._updates: deque[Update] = deque()  # of one message: a slow reader holds the stream up
         self._broker_epoch: Callable[[], int] = lambda: -1
+        self._accepts_snapshots = True  # otherwise it fails if it cannot resume
         self._was_turned_away = False  # by GoAway before any bookmark, as a stale controller does
         self.endpoint = ""  # that serves, or was tried last
         self.last_error = ""  # why the last stream ended
@@ -127,6 +128,8 @@ class Subscription(Feed[Update]):
             if (failure := classify(error)) is Failure.PERMANENT:
                 raise
             if failure is Failure.OUTDATED:
+                if not self._accepts_snapshots:
+                    raise
                 self._assembler.position = None
             return self._endpoints.leader_named_by(self.endpoint, error)
 
@@ -144,10 +147,19 @@ class Subscription(Feed[Update]):
                     self._was_turned_away = not has_bookmark
                     self.last_error = f"GoAway: {update.go_away.message!r}"
                     return str(update.go_away.hint)
-                self._updates.extend(self._assembler.on_update(update))
+                self._add(update)
             if (hello := self._assembler.hello) is not None:
                 self._endpoints.served.add(SUBSCRIBE)
                 self._endpoints.on_answer(self.endpoint, hello.node_id)
                 silence = max(MIN_SILENCE_S, SILENT_BOOKMARK_INTERVALS * hello.bookmark_interval_ms / 1000)
             self._changed.notify()
             await asyncio.sleep(0)  # heartbeats get their turn, however fast messages come
+
+    def _add(self, update: v1.MetadataUpdate) -> None:
+        assembler = self._assembler
+        for complete in assembler.on_update(update):
+            if isinstance(complete, SnapshotBegin) and not self._accepts_snapshots:
+                raise reset_error(complete.reset or v1.Reset())
+            self._updates.append(complete)
+        if self._request.resume_any_filter and assembler.is_live and assembler.hello is not None:
+            self._request.resume_any_filter, assembler.filter_id = False, assembler.hello.filter_id
