@@ -71,6 +71,7 @@ func (c *Client) invoke(ctx context.Context, method string, request, response an
 	}
 	failure := one.run(ctx)
 	if failure == nil {
+		c.notePosition(response)
 		return nil
 	}
 	// Only a controller's final answer settles the outcome of a lost attempt.

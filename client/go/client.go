@@ -11,9 +11,12 @@ import (
 	"log/slog"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
+
+	v1 "kvorum.invalid/kvorum.git/client/go/kvorumv1"
 )
 
 //go:generate ./generate.sh
@@ -55,6 +58,8 @@ type Client struct {
 	worked    sync.Map // the methods that a controller has served
 	life      context.Context
 	end       context.CancelCauseFunc
+
+	lastPosition atomic.Pointer[v1.Position] // the newest that a response has reflected
 
 	mu       sync.Mutex // orders additions to sessions before the end of life
 	sessions sync.WaitGroup

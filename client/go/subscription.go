@@ -27,6 +27,7 @@ type subscription struct {
 	name      string
 	filter    *v1.SubscribeFilter
 	deliver   func(*update) bool
+	start     streamStart
 	isHealthy bool // the current stream has had a bookmark after its snapshot
 }
 
@@ -62,10 +63,22 @@ func (c *Client) follow(ctx context.Context, name string, filter *v1.SubscribeFi
 	}
 }
 
+func (s *subscription) nextRequest(address string) *v1.SubscribeRequest {
+	request := &v1.SubscribeRequest{ClusterId: s.client.config.ClusterID, SubscriberId: s.name, Filter: s.filter,
+		SkipEmptyCommits: len(s.filter.GetEntries()) > 0}
+	if s.position != nil {
+		request.ResumeFrom, request.ResumeFilterId = s.position, s.filterID
+	} else if s.filter.HostedByNode == nil { // a node's stream only wakes its lease keeper
+		request.Start = s.start.next(s.client, address)
+	}
+	return request
+}
+
 // readStream reads one stream, and returns why it has ended.
 func (s *subscription) readStream(ctx context.Context, address string) error {
 	s.startStream()
 	s.isHealthy = false
+	request := s.nextRequest(address)
 	conn, failure := s.client.endpoints.pool.connect(ctx, address)
 	if failure != nil {
 		return failure
@@ -74,10 +87,6 @@ func (s *subscription) readStream(ctx context.Context, address string) error {
 	defer cancel()
 	watchdog := time.AfterFunc(helloTimeout, cancel)
 	defer watchdog.Stop()
-	request := &v1.SubscribeRequest{ClusterId: s.client.config.ClusterID, SubscriberId: s.name, Filter: s.filter}
-	if s.position != nil {
-		request.ResumeFrom, request.ResumeFilterId = s.position, s.filterID
-	}
 	stream, err := v1.NewMetadataStreamServiceClient(conn).Subscribe(ctx, request)
 	if err != nil {
 		return s.client.parseError(subscribeMethod, err)
@@ -105,6 +114,9 @@ func (s *subscription) apply(response *v1.SubscribeResponse) error {
 		whole, err := s.add(message)
 		if err != nil {
 			return err
+		}
+		if s.isLive {
+			s.start = streamStart{}
 		}
 		s.isHealthy = s.isHealthy || (s.isLive && message.GetBookmark() != nil)
 		if whole != nil && (whole.isSnapshot || whole.hasLeftScope || len(whole.records) > 0) && !s.deliver(whole) {
