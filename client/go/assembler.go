@@ -12,6 +12,8 @@ type update struct {
 	isSnapshot   bool
 	hasLeftScope bool
 	records      []*v1.MetadataRecord
+	offsets      []int64 // of a commit's records, on a filtered stream
+	position     *v1.Position
 }
 
 // assembler joins the parts of snapshots and commits, and checks that they follow each other.
@@ -85,6 +87,7 @@ func (a *assembler) addPart(part *v1.Commit) (*update, error) {
 		return nil, errors.New("the parts of a commit do not fit together")
 	}
 	a.pending.records = append(a.pending.records, part.Records...)
+	a.pending.offsets = append(a.pending.offsets, part.Offsets...)
 	a.pending.hasLeftScope = a.pending.hasLeftScope || len(part.LeftScope) > 0
 	if a.nextPart++; a.nextPart < part.PartCount {
 		return nil, nil
@@ -94,6 +97,7 @@ func (a *assembler) addPart(part *v1.Commit) (*update, error) {
 
 func (a *assembler) complete(end *v1.Position) *update {
 	whole := a.pending
+	whole.position = end
 	a.position, a.pending, a.nextPart = end, update{}, 0
 	return &whole
 }

@@ -72,7 +72,7 @@ func (c *Client) invoke(ctx context.Context, method string, request, response an
 	failure := one.run(ctx)
 	if failure == nil {
 		c.notePosition(response)
-		return nil
+		return checkSelection(request, response)
 	}
 	// Only a controller's final answer settles the outcome of a lost attempt.
 	isSettled := failure.Reason != 0 && !failure.isRetriable && !failure.mayBeExecuted &&

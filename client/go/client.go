@@ -2,7 +2,7 @@
 // serves and routes the partitions of exclusive topics. A [Client] is also the connection for the
 // generated stubs in kvorumv1.
 //
-// All types are safe for concurrent use.
+// All types except [Transaction] are safe for concurrent use.
 package kvorum
 
 import (

@@ -3,11 +3,18 @@ package kvorum
 import (
 	"context"
 	"errors"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	v1 "kvorum.invalid/kvorum.git/client/go/kvorumv1"
 )
 
-const maxListRestarts = 3
+const (
+	maxListRestarts = 3
+	maxNames        = 1000 // in one request
+)
 
 // Entries gives access to the entries and locks of one namespace.
 type Entries struct {
@@ -38,18 +45,33 @@ func toEntry(e anyEntry) Entry {
 	return Entry{e.GetKey(), e.GetValue(), e.GetVersion(), e.GetLockNumber()}
 }
 
-// WriteOption adds a condition or an owner to a write.
+// WriteOption adds a condition, an owner or a time to live to a write.
 type WriteOption func(*writeSettings)
 
 type writeSettings struct {
 	version   *int64
 	guards    []*v1.Precondition
 	sessionID string
+	writes    *int64
+	ttl       *durationpb.Duration
 }
+
+func (w writeSettings) needsTransaction() bool { return w.guards != nil || w.writes != nil }
+
+func (w writeSettings) expectsOneEntry() bool { return w.version != nil || w.writes != nil }
 
 // IfVersion makes a write fail with [ErrWrongVersion] unless the entry has this version.
 // Version 0 means that it must not exist.
 func IfVersion(version int64) WriteOption { return func(w *writeSettings) { w.version = &version } }
+
+// IfWrites is like [IfVersion] for the entry's WriteCount.
+func IfWrites(count int64) WriteOption { return func(w *writeSettings) { w.writes = &count } }
+
+// WithTTL makes [Entries.Put] write an entry that is deleted after a time to live, which is rounded
+// up to seconds. A put without it makes the entry permanent.
+func WithTTL(ttl time.Duration) WriteOption {
+	return func(w *writeSettings) { w.ttl = durationpb.New(ttl) }
+}
 
 // If makes a write depend on a precondition, such as [Lock.Guard] or [Shard.Guard].
 func If(guard *v1.Precondition) WriteOption {
@@ -74,28 +96,28 @@ func (e Entries) Get(ctx context.Context, key string) (Entry, error) {
 
 // Put writes an entry and returns its new version.
 func (e Entries) Put(ctx context.Context, key string, value []byte, options ...WriteOption) (int64, error) {
-	settings := settingsOf(options)
-	request := &v1.PutEntryRequest{
-		Namespace: e.namespace, Key: key, Value: value, ExpectedVersion: settings.version, SessionId: settings.sessionID}
-	if settings.guards == nil {
-		response, err := v1.NewEntryServiceClient(e.client).Put(ctx, request)
+	if settings := settingsOf(options); !settings.needsTransaction() && settings.ttl == nil {
+		response, err := v1.NewEntryServiceClient(e.client).Put(ctx, e.putRequest(key, value, settings))
 		return response.GetVersion(), err
 	}
-	response, err := e.commit(ctx, settings, &v1.Operation{Operation: &v1.Operation_PutEntry{PutEntry: request}})
-	if len(response.GetResults()) == 0 {
-		return 0, err
-	}
-	return response.Results[0].GetPutEntry().GetVersion(), nil
+	result, err := e.Transaction().Put(key, value, options...).commitOne(ctx)
+	return result.Version, err
+}
+
+func (e Entries) putRequest(key string, value []byte, settings writeSettings) *v1.PutEntryRequest {
+	return &v1.PutEntryRequest{
+		Namespace: e.namespace, Key: key, Value: value, ExpectedVersion: settings.version, SessionId: settings.sessionID}
 }
 
 // Delete deletes an entry, and reports whether it existed.
 func (e Entries) Delete(ctx context.Context, key string, options ...WriteOption) (existed bool, err error) {
 	settings := settingsOf(options)
 	request := &v1.DeleteEntryRequest{Namespace: e.namespace, Key: key, ExpectedVersion: settings.version}
-	if settings.guards == nil {
-		_, err = v1.NewEntryServiceClient(e.client).Delete(ctx, request)
+	if settings.needsTransaction() {
+		operation := &v1.Operation{Operation: &v1.Operation_DeleteEntry{DeleteEntry: request}}
+		_, err = e.Transaction().requireAll(key, settings).add(operation).Commit(ctx)
 	} else {
-		_, err = e.commit(ctx, settings, &v1.Operation{Operation: &v1.Operation_DeleteEntry{DeleteEntry: request}})
+		_, err = v1.NewEntryServiceClient(e.client).Delete(ctx, request)
 	}
 	if errors.Is(err, ErrUnknownKey) {
 		return false, nil
@@ -103,53 +125,71 @@ func (e Entries) Delete(ctx context.Context, key string, options ...WriteOption)
 	return err == nil, err
 }
 
-func (e Entries) commit(ctx context.Context, settings writeSettings, operation *v1.Operation) (*v1.CommitResponse, error) {
-	return v1.NewMetadataServiceClient(e.client).Commit(ctx,
-		&v1.CommitRequest{Preconditions: settings.guards, Operations: []*v1.Operation{operation}})
-}
-
-// DeletePrefix deletes the entries under a non-empty prefix one at a time, except locks.
-// It returns how many it has deleted, also after an error.
+// DeletePrefix deletes any number of entries under a non-empty prefix, except locks. It lists the
+// keys and deletes them in groups, so it is not atomic. It returns how many it has deleted, also
+// after an error.
 func (e Entries) DeletePrefix(ctx context.Context, prefix string, options ...WriteOption) (count int, err error) {
 	if prefix == "" {
 		return 0, invalidArgument("the prefix is empty, which would delete every entry of the namespace")
 	}
-	found, err := e.readPages(ctx, &v1.ListEntriesRequest{Prefix: prefix, KeysOnly: true})
-	for _, entry := range found {
-		if entry.LockToken != 0 {
-			continue
+	page, err := e.Scan(ctx, Range{Prefix: prefix}, ScanOptions{KeysOnly: true})
+	var keys []string
+	for _, entry := range page.Entries {
+		if entry.LockToken == 0 {
+			keys = append(keys, entry.Key)
 		}
-		if existed, err := e.Delete(ctx, entry.Key, options...); err != nil {
+	}
+	for group := range slices.Chunk(keys, maxNames) {
+		deleted, err := e.deleteGroup(ctx, group, options)
+		if count += deleted; err != nil {
 			return count, err
-		} else if existed {
-			count++
 		}
 	}
 	return count, err
 }
 
-// List returns the entries under a prefix, sorted by key, as they were at one moment.
-func (e Entries) List(ctx context.Context, prefix string) ([]Entry, error) {
-	return e.readPages(ctx, &v1.ListEntriesRequest{Prefix: prefix})
+func (e Entries) deleteGroup(ctx context.Context, keys []string, options []WriteOption) (count int, err error) {
+	if settings := settingsOf(options); !settings.expectsOneEntry() {
+		result, err := e.Transaction().requireAll("", settings).Delete(keys...).commitOne(ctx)
+		if !hasReason(err, v1.ErrorReason_INVALID_REQUEST) { // from a controller that lacks the operation
+			return int(result.DeletedCount), err
+		}
+	}
+	for _, key := range keys {
+		if existed, err := e.Delete(ctx, key, options...); err != nil {
+			return count, err
+		} else if existed {
+			count++
+		}
+	}
+	return count, nil
 }
 
-func (e Entries) readPages(ctx context.Context, request *v1.ListEntriesRequest) (found []Entry, err error) {
-	request.Namespace, request.Page = e.namespace, &v1.PageRequest{}
+// List returns the entries under a prefix, sorted by key, as they were at one moment.
+func (e Entries) List(ctx context.Context, prefix string) (found []Entry, err error) {
+	responses, err := e.readPages(ctx, &v1.ListEntriesRequest{Prefix: prefix})
+	for _, response := range responses {
+		for _, entry := range response.Entries {
+			found = append(found, toEntry(entry))
+		}
+	}
+	return found, err
+}
+
+func (e Entries) readPages(ctx context.Context, request *v1.ListEntriesRequest) (pages []*v1.ListEntriesResponse, err error) {
+	request.Namespace = e.namespace
 	for restarts := 0; ; {
 		response, err := v1.NewEntryServiceClient(e.client).List(ctx, request)
-		request.Page.PageToken = response.GetPage().GetNextPageToken()
+		request.Page = &v1.PageRequest{PageToken: response.GetPage().GetNextPageToken()}
 		if hasReason(err, v1.ErrorReason_PAGE_TOKEN_EXPIRED) && restarts < maxListRestarts {
-			found, restarts = nil, restarts+1
+			pages, restarts = nil, restarts+1
 			continue
 		}
 		if err != nil {
 			return nil, err
 		}
-		for _, entry := range response.Entries {
-			found = append(found, toEntry(entry))
-		}
-		if request.Page.PageToken == "" {
-			return found, nil
+		if pages = append(pages, response); request.Page.PageToken == "" {
+			return pages, nil
 		}
 	}
 }

@@ -12,8 +12,10 @@ import (
 	"time"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	rpc "google.golang.org/genproto/googleapis/rpc/status"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	v1 "kvorum.invalid/kvorum.git/client/go/kvorumv1"
 )
@@ -36,6 +38,10 @@ const (
 
 // ErrClosed means that the client is closed.
 var ErrClosed = errors.New("the client is closed")
+
+// ErrPositionLost matches the errors that make a stored position useless: GENERATION_MISMATCH,
+// POSITION_DISCARDED and POSITION_OUT_OF_RANGE. Scan again to get a new one.
+var ErrPositionLost = errors.New("the position is not in the log")
 
 // Error is the failure of a call. If a context has ended the call, it wraps that context's cause.
 type Error struct {
@@ -60,8 +66,14 @@ func (e *Error) Error() string {
 	return "kvorum: " + name + ": " + strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `"`)
 }
 
-// Is reports whether target is the error's [Reason].
-func (e *Error) Is(target error) bool { return e.Reason != 0 && target == error(e.Reason) }
+// Is reports whether target is the error's [Reason], or a class that contains it.
+func (e *Error) Is(target error) bool {
+	if target == ErrPositionLost {
+		return hasReason(e, v1.ErrorReason_GENERATION_MISMATCH, v1.ErrorReason_POSITION_DISCARDED,
+			v1.ErrorReason_POSITION_OUT_OF_RANGE)
+	}
+	return e.Reason != 0 && target == error(e.Reason)
+}
 
 func (e *Error) Unwrap() error { return e.cause }
 
@@ -88,6 +100,35 @@ func (e *Error) markOutcomeUnknown() {
 func isRefusal(code codes.Code) bool {
 	return code == codes.InvalidArgument || code == codes.Unimplemented ||
 		code == codes.Unauthenticated || code == codes.PermissionDenied
+}
+
+func (e *Error) isRefusal() bool { return isRefusal(e.Code) }
+
+func itemError(item *v1.ItemStatus) *Error {
+	return &Error{Code: codes.Code(item.Code), Reason: Reason(v1.ErrorReason_value[item.Reason]), Message: item.Message}
+}
+
+// pipelinedError returns the status that a call of its own would have had.
+func pipelinedError(failure *v1.PipelinedResult_Failure) error {
+	told := &rpc.Status{}
+	if proto.Unmarshal(failure.Details, told) != nil {
+		told.Details = nil
+	}
+	told.Code, told.Message = max(failure.Code, int32(codes.Canceled)), failure.Message
+	return status.ErrorProto(told)
+}
+
+// resetError tells why a watch since a position cannot continue. A nil reset means an unexplained snapshot.
+func resetError(reset *v1.Reset) *Error {
+	code, reason := codes.OutOfRange, v1.ErrorReason_POSITION_OUT_OF_RANGE
+	switch reset.GetReason() {
+	case v1.Reset_REASON_GENERATION:
+		code, reason = codes.FailedPrecondition, v1.ErrorReason_GENERATION_MISMATCH
+	case v1.Reset_REASON_DIVERGED:
+		reason = v1.ErrorReason_POSITION_DISCARDED
+	}
+	return &Error{Code: code, Reason: Reason(reason), Message: "the watch cannot continue from its position (" +
+		cmp.Or(reset.GetMessage(), "no reason given") + "); scan again"}
 }
 
 // servedKey returns the key of a method in Client.worked. A controller that opens sessions has all

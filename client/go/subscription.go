@@ -29,17 +29,23 @@ type subscription struct {
 	deliver   func(*update) bool
 	start     streamStart
 	isHealthy bool // the current stream has had a bookmark after its snapshot
+
+	refusesSnapshots bool // it began at a position, and fails if it cannot resume
 }
 
 // follow passes each snapshot and non-empty commit to deliver, once and in order, and resumes on
 // another controller after a failure. It returns nil only after deliver has returned false.
 func (c *Client) follow(ctx context.Context, name string, filter *v1.SubscribeFilter, deliver func(*update) bool) error {
-	if _, err := proto.Marshal(filter); err != nil {
+	return (&subscription{client: c, name: name, filter: filter, deliver: deliver}).run(ctx)
+}
+
+func (s *subscription) run(ctx context.Context) error {
+	c := s.client
+	if _, err := proto.Marshal(s.filter); err != nil {
 		return invalidArgument("%v", err)
 	}
 	ctx, cancel := untilEither(ctx, c.life)
 	defer cancel()
-	s := &subscription{client: c, name: name, filter: filter, deliver: deliver}
 	outage := newOutageLog(c.config.Logger, "follow the metadata")
 	// The random start spreads subscribers over the controllers.
 	for turn, failures := rand.N(1<<16), 0; ; turn, failures = turn+1, failures+1 {
@@ -48,7 +54,7 @@ func (c *Client) follow(ctx context.Context, name string, filter *v1.SubscribeFi
 		switch {
 		case errors.Is(err, errReaderDone):
 			return nil
-		case classify(err) == permanent:
+		case classify(err) == permanent, classify(err) == outdated && s.refusesSnapshots:
 			return err
 		case classify(err) == outdated:
 			s.position = nil
@@ -68,6 +74,7 @@ func (s *subscription) nextRequest(address string) *v1.SubscribeRequest {
 		SkipEmptyCommits: len(s.filter.GetEntries()) > 0}
 	if s.position != nil {
 		request.ResumeFrom, request.ResumeFilterId = s.position, s.filterID
+		request.ResumeAnyFilter = s.refusesSnapshots && s.filterID == 0
 	} else if s.filter.HostedByNode == nil { // a node's stream only wakes its lease keeper
 		request.Start = s.start.next(s.client, address)
 	}
@@ -111,12 +118,15 @@ func (s *subscription) apply(response *v1.SubscribeResponse) error {
 		if away := message.GetGoAway(); away != nil {
 			return fmt.Errorf("the controller has ended the stream: %q", away.Message)
 		}
+		if s.refusesSnapshots && (message.GetReset_() != nil || message.GetSnapshotChunk() != nil || message.GetSnapshotEnd() != nil) {
+			return resetError(message.GetReset_())
+		}
 		whole, err := s.add(message)
 		if err != nil {
 			return err
 		}
 		if s.isLive {
-			s.start = streamStart{}
+			s.start, s.filterID = streamStart{}, s.hello.FilterId
 		}
 		s.isHealthy = s.isHealthy || (s.isLive && message.GetBookmark() != nil)
 		if whole != nil && (whole.isSnapshot || whole.hasLeftScope || len(whole.records) > 0) && !s.deliver(whole) {

@@ -37,8 +37,12 @@ func (e Entries) WatchPrefix(ctx context.Context, prefix string) iter.Seq2[Event
 	return e.watch(ctx, &v1.EntryRange{Namespace: e.namespace, Prefix: prefix})
 }
 
+func entryFilter(wanted *v1.EntryRange) *v1.SubscribeFilter {
+	return &v1.SubscribeFilter{Kinds: []string{"entry"}, Entries: []*v1.EntryRange{wanted}}
+}
+
 func (e Entries) watch(ctx context.Context, wanted *v1.EntryRange) iter.Seq2[Event, error] {
-	filter := &v1.SubscribeFilter{Kinds: []string{"entry"}, Entries: []*v1.EntryRange{wanted}}
+	filter := entryFilter(wanted)
 	return func(yield func(Event, error) bool) {
 		var watched watchedEntries
 		err := e.client.follow(ctx, "", filter, func(next *update) bool {
