@@ -62,7 +62,7 @@ function(kvorum_extended_tests)
   set_property(TEST ${ARGN} APPEND PROPERTY LABELS extended)
 endfunction()
 
-set(TEST_FOLDERS support unit protocol scenario sim storage integration locks brokers contract partitions isolation kafka trouble page released deploy bench fuzz shell tools)
+set(TEST_FOLDERS support unit protocol scenario sim storage integration locks brokers contract store partitions isolation kafka trouble page released deploy bench fuzz shell tools)
 if(NOT KVORUM_SANITIZE AND NOT KVORUM_MUTANTS)
   list(APPEND TEST_FOLDERS schema java go)  # they test no C++
 endif()
@@ -70,7 +70,7 @@ if(KVORUM_FUZZ)
   set(TEST_FOLDERS fuzz)
 endif()
 if(KVORUM_MUTANTS)
-  list(REMOVE_ITEM TEST_FOLDERS go integration locks brokers contract partitions isolation kafka trouble page released bench shell)  # there is no daemon
+  list(REMOVE_ITEM TEST_FOLDERS go integration locks brokers contract store partitions isolation kafka trouble page released bench shell)  # there is no daemon
 endif()
 foreach(folder ${TEST_FOLDERS})
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
