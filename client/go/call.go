@@ -43,6 +43,7 @@ type call struct {
 	response       any
 	options        []grpc.CallOption
 	attemptTimeout time.Duration
+	batchKind      batchKind
 	isWrite        bool
 	isRepeatable   bool
 	deduplicated   *v1.WriteOptions // those of request, if it has a request id
@@ -66,7 +67,7 @@ func (c *Client) invoke(ctx context.Context, method string, request, response an
 		defer cancel()
 	}
 	one := &call{client: c, method: method, response: response, options: options}
-	if err := one.prepare(request); err != nil {
+	if err := one.prepare(ctx, request); err != nil {
 		return err
 	}
 	failure := one.run(ctx)
@@ -84,13 +85,14 @@ func (c *Client) invoke(ctx context.Context, method string, request, response an
 }
 
 // prepare completes a copy of request, so that sending it again is a new write with a new id.
-func (c *call) prepare(request any) error {
+func (c *call) prepare(ctx context.Context, request any) error {
 	given, ok := request.(proto.Message)
 	if !ok {
 		return invalidArgument("the request is a %T, and not a protobuf message", request)
 	}
 	// gRPC would report this like a failure of the network.
-	if size := proto.Size(given); size > maxRequestBytes {
+	size := proto.Size(given)
+	if size > maxRequestBytes {
 		return invalidArgument("the request has %d bytes, and the limit is %d", size, maxRequestBytes)
 	}
 	message := given.ProtoReflect().New()
@@ -104,6 +106,7 @@ func (c *call) prepare(request any) error {
 	c.isRepeatable = !slices.Contains(unrepeatableMethods, name)
 	c.isWrite = hasOptions || !c.isRepeatable
 	c.attemptTimeout = c.chooseAttemptTimeout()
+	c.batchKind = batchKindOf(ctx, c, size)
 	if hasOptions && c.isRepeatable && !slices.Contains(idempotentMethods, name) {
 		c.deduplicated = message.Mutable(fields.ByName("options")).Message().Interface().(*v1.WriteOptions)
 		c.deduplicated.RequestId = cmp.Or(c.deduplicated.RequestId, uuid.NewString())
@@ -180,23 +183,18 @@ func (c *call) attempt(ctx context.Context, address string) *Error {
 	if failure != nil {
 		return failure
 	}
-	// Each refusal moves the client on, so it still finds a leader that it can call directly.
-	header := "kvorum-no-forward"
-	if c.wasRefused || len(targets.all()) == 1 {
-		header = "kvorum-forward"
-	}
-	if c.deduplicated != nil && !c.firstLost.IsZero() {
-		c.deduplicated.FirstAttemptAgeMs = proto.Int64(age(c.firstLost).Milliseconds() + 1)
-	}
-	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(ctx, header, "1"), c.attemptTimeout)
-	defer cancel()
 	start := time.Now()
-	err := conn.Invoke(ctx, c.method, c.request, c.response, c.options...)
-	if err == nil {
+	// Each refusal moves the client on, so it still finds a leader that it can call directly.
+	hasOneAddress := len(targets.all()) == 1
+	if c.batchKind != notBatched && !c.wasRefused {
+		failure = conn.batcher.send(ctx, c, hasOneAddress)
+	} else {
+		failure = c.sendSingly(ctx, conn.ClientConn, c.wasRefused || hasOneAddress)
+	}
+	if failure == nil {
 		c.client.noteSuccess(c.method)
 		return nil
 	}
-	failure = c.client.parseError(c.method, err)
 	if failure.mayBeExecuted && c.firstLost.IsZero() {
 		c.firstLost = start
 	}
@@ -205,6 +203,26 @@ func (c *call) attempt(ctx context.Context, address string) *Error {
 		targets.searchIfDue(urgentSearchInterval)
 	}
 	return failure
+}
+
+func (c *call) sendSingly(ctx context.Context, conn *grpc.ClientConn, isForwarded bool) *Error {
+	header := "kvorum-no-forward"
+	if isForwarded {
+		header = "kvorum-forward"
+	}
+	c.updateAge()
+	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(ctx, header, "1"), c.attemptTimeout)
+	defer cancel()
+	if err := conn.Invoke(ctx, c.method, c.request, c.response, c.options...); err != nil {
+		return c.client.parseError(c.method, err)
+	}
+	return nil
+}
+
+func (c *call) updateAge() {
+	if c.deduplicated != nil && !c.firstLost.IsZero() {
+		c.deduplicated.FirstAttemptAgeMs = proto.Int64(age(c.firstLost).Milliseconds() + 1)
+	}
 }
 
 func (c *Client) noteSuccess(method string) {

@@ -35,7 +35,11 @@ type Config struct {
 	// Logger receives the failures that the client retries. The default is [slog.Default].
 	Logger *slog.Logger
 	// DialOptions take precedence over the client's own options.
+	// They can contain interceptors, so they turn off batching.
 	DialOptions []grpc.DialOption
+	// DisableBatching gives each put, delete, commit and get a gRPC call of its own. By default,
+	// the client combines them while four or more overlap.
+	DisableBatching bool
 }
 
 // ConfigFromEnvironment returns a Config with the endpoints in KVORUM_ENDPOINTS, and with mutual TLS

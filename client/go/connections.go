@@ -29,8 +29,9 @@ const (
 
 type connection struct {
 	*grpc.ClientConn
-	outage *outageLog
-	retire context.CancelFunc
+	outage  *outageLog
+	retire  context.CancelFunc
+	batcher *batcher
 }
 
 // connections has one connection for each address.
@@ -60,10 +61,10 @@ func newConnections(config Config) (*connections, error) {
 
 // connect returns an established connection, so that a controller that is down leaves no write's
 // outcome unknown.
-func (c *connections) connect(ctx context.Context, address string) (*grpc.ClientConn, *Error) {
+func (c *connections) connect(ctx context.Context, address string) (connection, *Error) {
 	conn, err := c.get(address)
 	if err != nil {
-		return nil, &Error{Code: codes.InvalidArgument, Message: err.Error(), cause: err}
+		return conn, &Error{Code: codes.InvalidArgument, Message: err.Error(), cause: err}
 	}
 	if conn.GetState() != connectivity.Ready {
 		ctx, cancel := context.WithTimeout(ctx, connectWait)
@@ -72,12 +73,12 @@ func (c *connections) connect(ctx context.Context, address string) (*grpc.Client
 		_, err := grpc_health_v1.NewHealthClient(conn).Check(ctx, &grpc_health_v1.HealthCheckRequest{})
 		if conn.GetState() != connectivity.Ready {
 			conn.outage.note(err)
-			return nil, &Error{Code: codes.Unavailable, isRetriable: true,
+			return conn, &Error{Code: codes.Unavailable, isRetriable: true,
 				Message: fmt.Sprintf("no connection to %s: %s", address, status.Convert(err).Message())}
 		}
 	}
 	conn.outage.note(nil)
-	return conn.ClientConn, nil
+	return conn, nil
 }
 
 func (c *connections) get(address string) (connection, error) {
@@ -107,7 +108,7 @@ func (c *connections) get(address string) (connection, error) {
 	life, retire := context.WithCancel(c.life)
 	context.AfterFunc(life, func() { conn.Close() })
 	outage := newOutageLog(c.config.Logger, "connect to a controller", "address", address)
-	c.byAddress[address] = connection{conn, outage, retire}
+	c.byAddress[address] = connection{conn, outage, retire, &batcher{conn: conn, getQueues: map[getOptions]*getQueue{}}}
 	return c.byAddress[address], nil
 }
 

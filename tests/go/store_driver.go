@@ -230,7 +230,7 @@ func serve(client *kvorum.Client, words []string) {
 }
 
 func main() {
-	client, err := kvorum.New(kvorum.Config{Endpoints: os.Args[1], Timeout: time.Minute})
+	client, err := kvorum.New(kvorum.Config{Endpoints: os.Args[1], Timeout: time.Minute, DisableBatching: os.Args[2] == "unary"})
 	if err != nil {
 		log.Fatal(err)
 	}
