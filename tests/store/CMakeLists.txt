@@ -17,7 +17,7 @@ if(NOT KVORUM_SANITIZE)  # the first test covers the controller
   set_tests_properties(store_go_test PROPERTIES FIXTURES_REQUIRED go)
   kvorum_extended_tests(store_java_test store_go_test)
 
-  foreach(name python_store_test)
+  foreach(name python_store_test python_batching_test)
     add_test(NAME ${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
     set_tests_properties(${name} PROPERTIES LABELS integration TIMEOUT 600)
   endforeach()

@@ -115,7 +115,7 @@ def serve(client: kvorum.Client, line: str) -> None:
 
 
 def main() -> None:
-    with kvorum.Client(sys.argv[1], timeout=60) as client:
+    with kvorum.Client(sys.argv[1], timeout=60, batching=sys.argv[2] == "batching") as client:
         for line in sys.stdin.buffer:
             threading.Thread(target=serve, args=(client, line.decode()), daemon=True).start()
 

@@ -10,6 +10,7 @@ from typing import Any, Callable, Coroutine, Iterable, Mapping, TypeVar
 
 from . import entries, stored, v1
 from .batch_watch import BatchWatch
+from .batching import may_batch
 from .endpoints import Endpoints, parse_endpoints
 from .entry_watch import EntryWatch
 from .errors import CallError
@@ -33,6 +34,7 @@ class BaseClient(Methods):
     reads_own_writes: CONSISTENCY_LOCAL reads reflect this client's earlier writes and reads.
     channel_options: gRPC channel arguments, which take precedence over the client's own.
     discovers_members: also use the voters that are missing from `endpoints`.
+    batching: combine puts, deletes, commits and gets into fewer gRPC calls while four or more overlap.
     """
 
     put = entries.Operation(entries.put)
@@ -48,11 +50,13 @@ class BaseClient(Methods):
 
     def __init__(self, endpoints: str | Iterable[str] = "localhost:7400", *, tls: Tls | None = None,
                  cluster_id: str = "", timeout: float = 10.0, reads_own_writes: bool = False,
-                 channel_options: Mapping[str, int | str] | None = None, discovers_members: bool = True) -> None:
+                 channel_options: Mapping[str, int | str] | None = None, discovers_members: bool = True,
+                 batching: bool = True) -> None:
         self.cluster_id = cluster_id
         self.timeout = seconds("timeout", timeout)
         self.last_position: v1.Position | None = None  # the latest that an answer reflected
         self._reads_own_writes = reads_own_writes
+        self._batching = batching
         self._endpoints = Endpoints(endpoints, tls, channel_options or {}, discovers_members)
         self._loop = self._endpoints.loop
         weakref.finalize(self, _close_dropped, self._endpoints).atexit = False
@@ -96,8 +100,11 @@ class BaseClient(Methods):
         elif isinstance(request, v1.AcquireLockRequest):
             attempt_s += max(request.wait_timeout.ToMilliseconds() / 1000, 0)
         pinned = endpoint and parse_endpoints([endpoint])[0]
-        response = await self._send(method, Plan(method.path, sent.SerializeToString(), method.kind, deadline,
-                                                 attempt_s, pinned, sent if method.kind is Kind.ONCE else None))
+        plan = Plan(method.path, sent.SerializeToString(), method.kind, deadline, attempt_s, pinned,
+                    sent if method.kind is Kind.ONCE else None)
+        if self._batching and not pinned and attempt_s == ATTEMPT_S:
+            plan.may_batch = may_batch(method.path, sent, len(plan.request))
+        response = await self._send(method, plan)
         if isinstance(request, v1.ListEntriesRequest):
             _check_selection(request, response)
         propagation = _header(response).propagation

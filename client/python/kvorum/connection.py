@@ -61,7 +61,7 @@ class Connection:
     """
 
     def __init__(self, loop: Loop, channel: grpc.Channel, credentials: object) -> None:
-        self._loop, self._channel = loop, channel
+        self.loop, self._channel = loop, channel
         self._call_count = 0
         self.credentials = credentials
         self.is_retired = False
@@ -94,7 +94,7 @@ class Connection:
             headers = (("kvorum-forward" if forwards else "kvorum-no-forward", "1"),)
             call = self._channel.unary_unary(path).future(request, timeout=timeout, metadata=headers)
             try:
-                ended = Signal(self._loop)
+                ended = Signal(self.loop)
                 call.add_done_callback(lambda _: ended.notify())
                 if not await ended.until(call.done, deadline + GRACE_S):
                     raise CallError("DEADLINE_EXCEEDED", "no answer in time", outcome="unknown")
@@ -105,10 +105,12 @@ class Connection:
                 call.cancel()
 
     @contextlib.contextmanager
-    def stream(self, path: str, request: bytes) -> Iterator[Stream]:
+    def stream(self, path: str, request: bytes | Iterator[bytes]) -> Iterator[Stream]:
+        """Takes one request, or an iterator of them that a thread of gRPC reads."""
         with self._in_use():
-            call = self._channel.unary_stream(path)(request)
-            with contextlib.closing(Stream(self._loop, call)) as stream:
+            method = self._channel.unary_stream if isinstance(request, bytes) else self._channel.stream_stream
+            call = method(path)(request)
+            with contextlib.closing(Stream(self.loop, call)) as stream:
                 try:
                     yield stream
                 finally:

@@ -7,6 +7,7 @@ from typing import Iterable, Mapping
 
 import grpc
 
+from .batching import Batcher
 from .connection import Connection
 from .errors import CallError, ServedMethods
 from .fork import check_grpc_is_usable, note_closed_client
@@ -52,6 +53,7 @@ class _Place:
     connect_s: float = CONNECT_S
     is_failing: bool = False
     node_id: int | None = None  # the node that answered there
+    batcher: Batcher = dataclasses.field(default_factory=Batcher)
 
 
 class Endpoints:
@@ -145,6 +147,9 @@ class Endpoints:
             return result
         how = "by TLS" if credentials else "in plaintext"
         raise CallError("UNAVAILABLE", f"no connection to {endpoint} {how}: {result.message}", retry="other_node")
+
+    def batcher(self, endpoint: str) -> Batcher:
+        return self._place(endpoint).batcher
 
     async def _dial(self, endpoint: str, place: _Place, credentials: object) -> Connection | CallError:
         self._disconnect(place)

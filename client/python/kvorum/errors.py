@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 import grpc
 from google.protobuf.message import DecodeError
 
+from . import v1
 from .v1.rpc_error_details_pb2 import ErrorInfo, RetryInfo
 from .v1.rpc_status_pb2 import Status
 
@@ -63,6 +64,10 @@ class CallError(Error):
         """Whether the request, the permissions or a version must change before a retry can succeed.
         """
         return classify(self) is Failure.PERMANENT
+
+    @property
+    def _is_refusal(self) -> bool:
+        return self.code in REFUSING_CODES
 
     @property
     def _is_timeout(self) -> bool:
@@ -124,9 +129,32 @@ def plain_text(text: str) -> str:
 
 
 def parse_status(status: grpc.RpcError) -> CallError:
-    code = status.code().name
-    error = CallError(code, status.details() or "", outcome="not_executed" if code in REFUSING_CODES else "unknown")
     details = dict(status.trailing_metadata() or ()).get("grpc-status-details-bin", b"")
+    return error_of(status.code().name, status.details() or "", details)
+
+
+def item_error(status: v1.ItemStatus) -> CallError:
+    """Converts the status of one key of a read."""
+    return CallError(CODE_NAMES.get(status.code, "UNKNOWN"), status.message, status.reason,
+                     metadata={"outcome": "not_executed", "retry": "no"})
+
+
+def pipelined_error(failure: v1.PipelinedResult.Failure) -> CallError:
+    return error_of(CODE_NAMES.get(failure.code, "UNKNOWN"), failure.message, failure.details)
+
+
+def reset_error(reset: v1.Reset) -> CallError:
+    """Explains why a watch that began at a position cannot continue."""
+    message = f"the watch cannot continue from its position ({reset.message or 'no reason given'}); scan again"
+    if reset.reason == v1.Reset.REASON_GENERATION:
+        return CallError("FAILED_PRECONDITION", message, "GENERATION_MISMATCH", retry="read_again_first")
+    reason = "POSITION_DISCARDED" if reset.reason == v1.Reset.REASON_DIVERGED else "POSITION_OUT_OF_RANGE"
+    return CallError("OUT_OF_RANGE", message, reason, retry="read_again_first")
+
+
+def error_of(code: str, message: str, details: bytes) -> CallError:
+    """`details` is a serialized google.rpc.Status, or empty."""
+    error = CallError(code, message, outcome="not_executed" if code in REFUSING_CODES else "unknown")
     with contextlib.suppress(DecodeError):
         for detail in Status.FromString(details).details:
             if detail.type_url.endswith("/google.rpc.RetryInfo"):

@@ -6,7 +6,7 @@ import os
 import threading
 import time
 from pathlib import Path
-from typing import Iterator
+from typing import Callable, Iterator
 
 from .errors import ForkError
 
@@ -15,7 +15,7 @@ MAX_GRPC_SHUTDOWN_S = 1.0
 GRPC_THREAD_PREFIXES = (b"event_engine", b"lifeguard", b"grpc_")
 
 _last_close = -math.inf
-_background_work: set[threading.Event] = set()
+_background_work: dict[threading.Event, Callable[[], None]] = {}
 _active_calls: dict[object, int] = {}  # maps each gRPC call in progress to the process that started it
 
 
@@ -38,11 +38,11 @@ def check_grpc_is_usable() -> None:
                         "it; close all clients before the fork, or use the 'spawn' start method")
 
 
-def delay_forks(task: asyncio.Task[None]) -> None:
-    """Makes a fork wait for `task`, whose calls the application does not know about."""
+def delay_forks(task: asyncio.Task[None], hurry: Callable[[], None] = lambda: None) -> None:
+    """Makes a fork call `hurry` and wait for `task`, whose calls the application does not know about."""
     ended = threading.Event()
-    _background_work.add(ended)
-    task.add_done_callback(lambda _: _background_work.discard(ended))
+    _background_work[ended] = hurry
+    task.add_done_callback(lambda _: _background_work.pop(ended, None))
     task.add_done_callback(lambda _: ended.set())
 
 
@@ -61,7 +61,8 @@ def _has_grpc_threads() -> bool:
 
 
 def _await_background_work() -> None:
-    for ended in _background_work.copy():
+    for ended, hurry in _background_work.copy().items():
+        hurry()
         ended.wait(MAX_FORK_DELAY_S)
     # A child that is forked during the shutdown can inherit a locked mutex. The wait is limited, because
     # other channels may keep gRPC running.

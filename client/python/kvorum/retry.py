@@ -35,6 +35,7 @@ class Plan:
     attempt_s: float
     pinned: str  # if set, there is one attempt, at this endpoint
     message: Any = None  # the parsed request, if its kind is ONCE
+    may_batch: bool = False
 
 
 class RetryAge:
@@ -120,6 +121,8 @@ async def run_call(endpoints: Endpoints, plan: Plan) -> tuple[str, bytes]:
 async def _attempt(endpoints: Endpoints, endpoint: str, plan: Plan, age: RetryAge, forwards: bool) -> bytes:
     connection = await endpoints.connect(endpoint, plan.deadline, is_only_choice=bool(plan.pinned))
     call = functools.partial(connection.call, plan.path, forwards=forwards)
+    if plan.may_batch and (endpoints.has_one_address or not forwards):
+        call = functools.partial(endpoints.batcher(endpoint).call, connection, plan.path, forwards=forwards)
     if plan.kind is Kind.WRITE:  # a dead connection must not use up its only attempt
         await connection.probe(min(plan.deadline, time.monotonic() + MAX_CONNECT_S))
         return await call(plan.request, plan.deadline)
