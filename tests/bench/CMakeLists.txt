@@ -25,6 +25,7 @@ endforeach()
 foreach(bench write_bench stream_bench failover_bench)
   target_compile_options(${bench} PRIVATE ${KVORUM_TEST_OPTIONS})
 endforeach()
+kvorum_binary(library_load SOURCES libraries/load.cc DEPS kvorum_client)
 kvorum_binary(micro_bench SOURCES micro_bench.cc
               DEPS kvorum_publish kvorum_observability kvorum_storage_types benchmark::benchmark)
 kvorum_binary(balance_bench SOURCES balance_bench.cc DEPS kvorum_controller GTest::gmock benchmark::benchmark)
