@@ -60,6 +60,25 @@ def check_concurrent_callers(quorum: Quorum, driver: Driver, name: str, seed: in
     say(f"{name}: {commit_count()} commits agree with the model")
 
 
+def check_transport(quorum: Quorum, checker: Checker, is_batching: bool) -> None:
+    """Checks that the driver's mode has its effect. A pipeline is counted when it ends."""
+    def count(method: str) -> float:
+        return sum(value for node in quorum.nodes for name, value in quorum.metrics(node).items()
+                   if name.startswith("kvorum_requests_total") and method in name)
+
+    for method, words in (("GetMany", ("get", "k")), ("PipelineService", ("put", "k", "v", None, None, None))):
+        def is_used_by_a_burst() -> bool:
+            for call in [checker.send(*words) for _ in range(64)]:
+                call.result()
+            return count(method) > before
+
+        before = count(method)
+        if is_batching:
+            wait_for(is_used_by_a_burst, f"a call of {method}", interval=1.5)
+        else:
+            assert not is_used_by_a_burst() and not count("PipelineService"), f"{method} was used"
+
+
 def check_one_winner(checker: Checker) -> None:
     calls = [checker.send("put", "contested", f"v{number}", None, 0, None) for number in range(32)]
     replies = [call.reply() for call in calls]
@@ -121,6 +140,7 @@ def main() -> None:
         command = driver_command(quorum, bin_dir, library)
         for mode in ("unary", "batching"):
             driver = Driver(quorum, [*command, quorum.endpoints, mode])
+            check_transport(quorum, Checker(driver, f"{mode}-transport"), mode == "batching")
             check_concurrent_callers(quorum, driver, mode, seed)
             check_one_winner(Checker(driver, f"{mode}-winner"))
             check_large_values(Checker(driver, f"{mode}-large"))
