@@ -7,14 +7,17 @@ heartbeat.
 import asyncio
 import concurrent.futures
 import contextlib
+import contextvars
+import functools
 import math
 import os
 import threading
 import time
 import weakref
-from typing import Any, Callable, Coroutine, Generic, TypeVar
+from typing import Any, Callable, Coroutine, Generic, Iterator, TypeVar
 
 from .errors import ClosedError, ForkError
+from .inbox import Inbox
 
 T = TypeVar("T")
 S = TypeVar("S", bound="Scope")
@@ -26,6 +29,7 @@ class Loop:
     def __init__(self) -> None:
         self._loop = asyncio.new_event_loop()
         self._lock = threading.RLock()  # prevents submissions after the shutdown
+        self._inbox = self._replies = Inbox(self._loop)  # `_replies` becomes that of the last awaiting loop
         self._pid = os.getpid()
         self._closer: threading.Thread | None = None  # the thread that began to close the loop
         self.closed: concurrent.futures.Future[None] = concurrent.futures.Future()
@@ -57,14 +61,33 @@ class Loop:
             raise ClosedError("the client is closed")
 
     def run(self, work: Coroutine[Any, Any, T]) -> T:
-        future = self._submit(work)
+        with self._admitting(work):
+            future = asyncio.run_coroutine_threadsafe(self._until_closed(work), self._loop)
         try:
             return future.result()
         finally:
             future.cancel()  # after Ctrl-C
 
     async def run_async(self, work: Coroutine[Any, Any, T]) -> T:
-        return await asyncio.wrap_future(self._submit(work))
+        caller, replies = asyncio.get_running_loop(), self._replies
+        if replies.loop is not caller:
+            replies = self._replies = Inbox(caller)
+        outcome: asyncio.Future[T] = caller.create_future()
+        task: asyncio.Task[T]
+
+        def start() -> None:
+            nonlocal task
+            task = self._loop.create_task(self._until_closed(work))
+            task.add_done_callback(lambda ended: replies.post(functools.partial(_pass_on, ended, outcome)))
+
+        with self._admitting(work):
+            self._inbox.post(functools.partial(contextvars.copy_context().run, start))
+        try:
+            return await outcome
+        except asyncio.CancelledError:
+            if not self.is_inherited:  # `call_soon` lets the task begin, so that its cleanup runs
+                self._inbox.post(lambda: self._loop.call_soon(task.cancel))
+            raise
 
     def run_or(self, if_closed: T, work: Coroutine[Any, Any, T]) -> T:
         """Like `run`, but returns `if_closed` if the client is closed or was inherited through a fork."""
@@ -111,12 +134,14 @@ class Loop:
         finally:
             self._loop.call_soon(self._loop.stop)
 
-    def _submit(self, work: Coroutine[Any, Any, T]) -> concurrent.futures.Future[T]:
+    @contextlib.contextmanager
+    def _admitting(self, work: Coroutine[Any, Any, T]) -> Iterator[None]:
+        """Work that is submitted inside the block starts before the shutdown."""
         try:
             self.check_process()
             with self._lock:
                 self.check_open()
-                return asyncio.run_coroutine_threadsafe(self._until_closed(work), self._loop)
+                yield
         except (ClosedError, ForkError):
             work.close()
             raise
@@ -128,6 +153,16 @@ class Loop:
             if self._closer is not None:
                 raise ClosedError("the client was closed") from None
             raise
+
+
+def _pass_on(ended: asyncio.Task[T], outcome: asyncio.Future[T]) -> None:
+    if ended.cancelled():
+        outcome.cancel()
+    elif (error := ended.exception()) is not None:
+        if not outcome.done():
+            outcome.set_exception(error)
+    elif not outcome.done():
+        outcome.set_result(ended.result())
 
 
 class Signal:
