@@ -14,8 +14,8 @@ if ! command -v mvn >/dev/null || ! command -v grpc_java_plugin >/dev/null; then
     exit 1
 fi
 
-# For a process this short, the optimising compiler costs more than it saves.
-export MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS-}"
+# For a process this short, the optimising compiler and a concurrent collector cost more than they save.
+export MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS-}"
 cd "$here"
 grpc=1.41.3 protobuf=3.21.12
 # Each Debian release has one version of a plugin, and aliases with lower numbers.

@@ -67,16 +67,16 @@
             <goals><goal>run</goal></goals>
             <configuration>
               <target>
-                <delete dir="${output}/generated"/>
-                <mkdir dir="${output}/generated"/>
+                <delete dir="${output}/protoc"/>
+                <mkdir dir="${output}/protoc"/>
                 <chmod perm="+x"><fileset dir="${output}" includes="tools/*.exe"/></chmod>
                 <apply executable="${protoc}" dir="${protos}" relative="true" parallel="true"
                        failonerror="true">
                   <arg value="--plugin=protoc-gen-grpc=${protoc.grpc}"/>
                   <arg value="--proto_path=."/>
                   <arg value="--proto_path=${protoc.include}"/>
-                  <arg value="--java_out=${output}/generated"/>
-                  <arg value="--grpc_out=${output}/generated"/>
+                  <arg value="--java_out=${output}/protoc"/>
+                  <arg value="--grpc_out=${output}/protoc"/>
                   <!-- Without what only controllers and their offline tools use. -->
                   <fileset dir="${protos}" includes="kvorum/v1/*.proto google/rpc/*.proto"
                            excludes="**/raft.* **/control_record.* **/offline.* **/overview.*"/>
@@ -84,8 +84,31 @@
                 <!-- The annotation left the JDK with Java 11, and is not worth a dependency. -->
                 <replaceregexp match="@javax.annotation.Generated\(.*?proto&quot;\)" replace=""
                                flags="s" encoding="UTF-8">
-                  <fileset dir="${output}/generated" includes="**/*Grpc.java"/>
+                  <fileset dir="${output}/protoc" includes="**/*Grpc.java"/>
                 </replaceregexp>
+                <!-- The generated code takes nine tenths of the compiler's time. Its classes are kept
+                     if the last complete build had the same code and settings. -->
+                <copy file="${project.basedir}/pom.xml" tofile="${output}/protoc/settings"/>
+                <echo file="${output}/protoc/settings" append="true">${java.version}
+                  ${toString:maven.compile.classpath} ${maven.compiler.failOnWarning}</echo>
+                <checksum totalproperty="checksum" todir="${output}/protoc/checksums" algorithm="SHA-256">
+                  <fileset dir="${output}/protoc"/>
+                </checksum>
+                <touch file="${output}/protoc/${checksum}.built"/>
+                <available property="unchanged" file="${output}/generated/${checksum}.built"/>
+                <delete>
+                  <fileset dir="${output}" includes="generated/** classes/**">
+                    <exclude name="generated/**" if="unchanged"/>
+                    <exclude name="classes/google/**" if="unchanged"/>
+                    <exclude name="classes/kvorum/v1/**" if="unchanged"/>
+                  </fileset>
+                </delete>
+                <mkdir dir="${output}/generated"/>
+                <copy todir="${output}/generated">
+                  <fileset dir="${output}/protoc" includes="**/*.java">
+                    <present present="srconly" targetdir="${output}/generated"/>
+                  </fileset>
+                </copy>
               </target>
             </configuration>
           </execution>
@@ -96,6 +119,7 @@
             <configuration>
               <target>
                 <echo file="${output}/classpath" message="${toString:maven.runtime.classpath}"/>
+                <copy todir="${output}/generated"><fileset dir="${output}/protoc" includes="*.built"/></copy>
               </target>
             </configuration>
           </execution>
@@ -112,6 +136,8 @@
                 <root>${project.build.sourceDirectory}</root>
                 <root>${output}/generated</root>
               </compileSourceRoots>
+              <!-- Despite its name, `false` compiles only the sources that have no class. -->
+              <useIncrementalCompilation>false</useIncrementalCompilation>
               <showWarnings>true</showWarnings>
               <proc>none</proc>
               <!-- The exceptions are about the libraries' jars and protoc's code. -->
