@@ -66,7 +66,7 @@ public final class Election {
         observer.accept(leader);
       }
     });
-    var request = SubscribeRequest.newBuilder();
+    var request = SubscribeRequest.newBuilder().setSkipEmptyCommits(true);
     var range = EntryRange.newBuilder().setNamespace(name.namespace()).setPrefix(name.key());
     request.getFilterBuilder().addKinds("entry").addEntries(range.setExact(true));
     return new MetadataWatcher(client, request.build(), cache).start();

@@ -14,7 +14,8 @@ import kvorum.v1.Stream.SubscribeResponse;
 /**
  * Follows the committed metadata. It keeps one stream open, resumes from the listener's position
  * after a failure, and switches controllers after a timeout or GoAway. Owned by the application. It
- * calls the listener on its own thread. Thread-safe.
+ * calls the listener on its own thread. Its first snapshot has every write that was acknowledged
+ * before the start, unless it belongs to a broker or no leader answers for 3 s. Thread-safe.
  */
 public final class MetadataWatcher implements AutoCloseable {
   /** Exceeds the 3 s that a lagging controller waits before it sends GoAway. */
@@ -44,6 +45,7 @@ public final class MetadataWatcher implements AutoCloseable {
   // The watcher's thread only.
   private final StreamAssembler assembler;
   private final MetadataListener listener;
+  private final StreamStart start;
   private final OutageLog outage = new OutageLog("follow the metadata");
   private final Backoff backoff = new Backoff(20, 500);
   private String endpoint = "";
@@ -53,13 +55,17 @@ public final class MetadataWatcher implements AutoCloseable {
   private boolean wasLive;
   private boolean madeProgress; // on the current stream
 
-  /** {@code request} sets the filter, the source and, optionally, the position to resume from. */
+  /**
+   * {@code request} sets the filter, the source and, optionally, the position to resume from. With
+   * {@code resume_any_filter}, the watcher fails if a controller rejects its position.
+   */
   public MetadataWatcher(
       ControllerClient client, SubscribeRequest request, MetadataListener listener) {
     endpoints = client.endpoints;
     this.request = client.addressed(request);
     this.listener = listener;
     assembler = new StreamAssembler(listener, request);
+    start = new StreamStart(client);
     publishProgress();
   }
 
@@ -112,7 +118,7 @@ public final class MetadataWatcher implements AutoCloseable {
     int turn = ThreadLocalRandom.current().nextInt(all.size());
     String hint = "";
     while (!closed) {
-      endpoint = hint.isEmpty() ? endpoints.inTurn(turn++) : hint;
+      endpoint = hint.isEmpty() || start.skips(hint) ? endpoints.inTurn(turn++) : hint;
       try (var subscription = new Subscription()) {
         open = subscription;
         hint = follow(subscription);
@@ -140,12 +146,13 @@ public final class MetadataWatcher implements AutoCloseable {
     ManagedChannel channel = null;
     Duration silence = HELLO_TIMEOUT;
     boolean hasBookmark = false;
+    SubscribeRequest sent = nextRequest();
     while (!closed) {
       SubscribeResponse message;
       try { // excludes the listener, whose own failed calls do not mean that the stream ended
         if (channel == null) {
           channel = endpoints.connectInTurn(endpoint, Times.after(HELLO_TIMEOUT));
-          subscription.open(channel, resumingRequest());
+          subscription.open(channel, sent);
           streamCount++;
         }
         message = subscription.read(silence);
@@ -169,6 +176,7 @@ public final class MetadataWatcher implements AutoCloseable {
         wasLive = true;
         madeProgress = true;
         outage.succeeded();
+        start.succeeded();
         endpoints.noteNode(endpoint, assembler.hello().getNodeId());
       }
       long silenceMs = assembler.hello().getBookmarkIntervalMs() * SILENT_BOOKMARK_INTERVALS;
@@ -178,9 +186,14 @@ public final class MetadataWatcher implements AutoCloseable {
     return "";
   }
 
-  private SubscribeRequest resumingRequest() {
+  private SubscribeRequest nextRequest() {
     var next = request.toBuilder().clearResumeFrom().setResumeFilterId(assembler.filterId());
+    next.setResumeAnyFilter(assembler.acceptsAnyFilter());
     assembler.position().ifPresent(next::setResumeFrom);
+    boolean isBroker = next.hasBrokerId() || next.getFilter().hasHostedByNode();
+    if (!next.hasResumeFrom() && !next.hasStart() && !isBroker) {
+      next.setStart(start.optionsFor(endpoint));
+    }
     return next.build();
   }
 
@@ -193,7 +206,8 @@ public final class MetadataWatcher implements AutoCloseable {
     Failure failure = Failure.classify(end);
     // One wrong ACL must not stop all running brokers.
     boolean isTolerated = end.isDenial() && request.hasBrokerId() && wasLive;
-    if (failure == Failure.PERMANENT && !isTolerated) {
+    if (failure == Failure.PERMANENT && !isTolerated
+        || failure == Failure.OUTDATED && request.getResumeAnyFilter()) {
       throw end;
     }
     if (failure == Failure.OUTDATED) {

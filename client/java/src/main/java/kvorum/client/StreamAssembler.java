@@ -32,6 +32,7 @@ final class StreamAssembler {
   private Hello hello = Hello.getDefaultInstance();
   private Position position; // null if a snapshot is needed
   private long filterId;
+  private boolean acceptsAnyFilter; // until a stream has named its filter
   private boolean mayGoBack;
   private Commit.Builder pending; // null unless a commit is partly received
   private int nextPart;
@@ -40,6 +41,7 @@ final class StreamAssembler {
     this.listener = listener;
     position = request.hasResumeFrom() ? request.getResumeFrom() : null;
     filterId = request.getResumeFilterId();
+    acceptsAnyFilter = request.getResumeAnyFilter();
   }
 
   Optional<Position> position() {
@@ -48,6 +50,10 @@ final class StreamAssembler {
 
   long filterId() {
     return filterId;
+  }
+
+  boolean acceptsAnyFilter() {
+    return acceptsAnyFilter && position != null;
   }
 
   Hello hello() {
@@ -94,6 +100,10 @@ final class StreamAssembler {
     }
     expect(position != null, "no snapshot for a subscriber that has nothing");
     expectAtPosition("stream", hello.getStart().getGeneration(), hello.getStart().getOffset());
+    if (acceptsAnyFilter) {
+      filterId = hello.getFilterId();
+      acceptsAnyFilter = false;
+    }
     state = State.LIVE;
   }
 
@@ -121,6 +131,7 @@ final class StreamAssembler {
     listener.onSnapshotEnd(end);
     position = end;
     filterId = hello.getFilterId();
+    acceptsAnyFilter = false;
     state = State.LIVE;
   }
 
