@@ -83,8 +83,8 @@ public class LifecycleTest {
   @Test
   public void watchReportsTheDifferenceBetweenSnapshots() {
     List<String> seen = new ArrayList<>();
-    var events = new EntryEvents(
-        EntryRange.getDefaultInstance(), event -> seen.add(event.type() + " " + event.key()));
+    var events = new EntryBatches(EntryRange.getDefaultInstance(), null,
+        new EntryEvents(event -> seen.add(event.type() + " " + event.key())));
     for (String snapshot : List.of("a1 b2 c3", "b2 c4 d5")) {
       events.onSnapshotBegin();
       for (String entry : snapshot.split(" ")) {

@@ -24,10 +24,11 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import kvorum.v1.EntryServiceGrpc;
 import kvorum.v1.MetadataServiceGrpc;
+import kvorum.v1.MetadataStreamServiceGrpc;
 import kvorum.v1.QuorumServiceGrpc;
 import org.junit.rules.ExternalResource;
 
-/** A real gRPC server that answers unary calls as a test says, and keeps the requests. */
+/** A real gRPC server that gives each call one answer, as a test says, and keeps the requests. */
 final class ScriptedController extends ExternalResource {
   /** The response to each call in turn, as a message or an exception. The last one is repeated. */
   final Queue<Object> answers = new ConcurrentLinkedQueue<>();
@@ -64,7 +65,8 @@ final class ScriptedController extends ExternalResource {
   @Override
   protected void before() throws IOException {
     for (var service : List.of(EntryServiceGrpc.getServiceDescriptor(),
-        QuorumServiceGrpc.getServiceDescriptor(), MetadataServiceGrpc.getServiceDescriptor())) {
+        QuorumServiceGrpc.getServiceDescriptor(), MetadataServiceGrpc.getServiceDescriptor(),
+        MetadataStreamServiceGrpc.getServiceDescriptor())) {
       var definition = ServerServiceDefinition.builder(service);
       service.getMethods().forEach(method -> definition.addMethod(scripted(method)));
       services.addService(definition.build());

@@ -53,8 +53,14 @@ import kvorum.v1.CredentialOuterClass.AlterUserScramCredentialsResponse;
 import kvorum.v1.CredentialOuterClass.DescribeUserScramCredentialsRequest;
 import kvorum.v1.CredentialOuterClass.DescribeUserScramCredentialsResponse;
 import kvorum.v1.CredentialServiceGrpc;
+import kvorum.v1.EntryOuterClass.AlterEntryLimitsRequest;
+import kvorum.v1.EntryOuterClass.AlterEntryLimitsResponse;
+import kvorum.v1.EntryOuterClass.DeleteEntriesRequest;
+import kvorum.v1.EntryOuterClass.DeleteEntriesResponse;
 import kvorum.v1.EntryOuterClass.DeleteEntryRequest;
 import kvorum.v1.EntryOuterClass.DeleteEntryResponse;
+import kvorum.v1.EntryOuterClass.GetEntriesRequest;
+import kvorum.v1.EntryOuterClass.GetEntriesResponse;
 import kvorum.v1.EntryOuterClass.GetEntryRequest;
 import kvorum.v1.EntryOuterClass.GetEntryResponse;
 import kvorum.v1.EntryOuterClass.ListEntriesRequest;
@@ -63,6 +69,8 @@ import kvorum.v1.EntryOuterClass.ListEntryNamespacesRequest;
 import kvorum.v1.EntryOuterClass.ListEntryNamespacesResponse;
 import kvorum.v1.EntryOuterClass.PutEntryRequest;
 import kvorum.v1.EntryOuterClass.PutEntryResponse;
+import kvorum.v1.EntryOuterClass.PutExpiringEntryRequest;
+import kvorum.v1.EntryOuterClass.PutExpiringEntryResponse;
 import kvorum.v1.EntryServiceGrpc;
 import kvorum.v1.Feature.DescribeFeaturesRequest;
 import kvorum.v1.Feature.DescribeFeaturesResponse;
@@ -265,6 +273,22 @@ public abstract class ControllerCalls {
 
   public ListEntryNamespacesResponse listEntryNamespaces(ListEntryNamespacesRequest request) {
     return call(EntryServiceGrpc.getListNamespacesMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public GetEntriesResponse getEntries(GetEntriesRequest request) {
+    return call(EntryServiceGrpc.getGetManyMethod(), CallKind.REPEATABLE, request);
+  }
+
+  public PutExpiringEntryResponse putExpiringEntry(PutExpiringEntryRequest request) {
+    return call(EntryServiceGrpc.getPutExpiringMethod(), CallKind.WRITE, request);
+  }
+
+  public DeleteEntriesResponse deleteEntries(DeleteEntriesRequest request) {
+    return call(EntryServiceGrpc.getDeleteManyMethod(), CallKind.WRITE, request);
+  }
+
+  public AlterEntryLimitsResponse alterEntryLimits(AlterEntryLimitsRequest request) {
+    return call(EntryServiceGrpc.getAlterLimitsMethod(), CallKind.WRITE, request);
   }
 
   public UpdateFeaturesResponse updateFeatures(UpdateFeaturesRequest request) {

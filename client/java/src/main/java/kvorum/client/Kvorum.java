@@ -1,21 +1,18 @@
 package kvorum.client;
 
 import com.google.protobuf.ByteString;
+import io.grpc.Status.Code;
 import java.time.Duration;
-import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
-import kvorum.v1.EntryOuterClass.DeleteEntryRequest;
-import kvorum.v1.EntryOuterClass.Entry;
+import kvorum.v1.Common.Position;
 import kvorum.v1.EntryOuterClass.GetEntryRequest;
-import kvorum.v1.EntryOuterClass.ListEntriesRequest;
 import kvorum.v1.EntryOuterClass.PutEntryRequest;
 import kvorum.v1.Error.ErrorReason;
-import kvorum.v1.Metadata.CommitRequest;
-import kvorum.v1.Metadata.Operation;
-import kvorum.v1.Metadata.OperationResult;
 import kvorum.v1.Metadata.Precondition;
 import kvorum.v1.Stream.EntryRange;
 
@@ -24,12 +21,13 @@ import kvorum.v1.Stream.EntryRange;
  * as UTF-8. Failures are {@link KvorumException}s. Thread-safe.
  */
 public final class Kvorum implements AutoCloseable {
-  private static final int MAX_LIST_RESTARTS = 3;
+  private static final int MAX_KEYS_PER_DELETE = 1000;
 
   private final ControllerClient client;
   private final String namespace;
   private final Precondition guard; // null if writes are not guarded
   private final boolean ownsEndpoints;
+  private final EntryReads reads;
 
   private Kvorum(
       ControllerClient client, String namespace, Precondition guard, boolean ownsEndpoints) {
@@ -37,6 +35,7 @@ public final class Kvorum implements AutoCloseable {
     this.namespace = namespace;
     this.guard = guard;
     this.ownsEndpoints = ownsEndpoints;
+    reads = new EntryReads(client, namespace);
   }
 
   /** Uses plaintext connections to "host:port,host:port". They are opened on first use. */
@@ -79,7 +78,7 @@ public final class Kvorum implements AutoCloseable {
   }
 
   public long put(String key, ByteString value) {
-    return write(putOf(key, value).build());
+    return put(key, value, new PutOptions());
   }
 
   /** Fails with INVALID_UPDATE_VERSION unless the entry has that version, or is absent for 0. */
@@ -88,47 +87,104 @@ public final class Kvorum implements AutoCloseable {
   }
 
   public long put(String key, ByteString value, long expectedVersion) {
-    return write(putOf(key, value).setExpectedVersion(expectedVersion).build());
+    return put(key, value, new PutOptions().expectedVersion(expectedVersion));
   }
 
-  /** Returns the entry, or empty if it does not exist. The read is linearizable. */
+  /** Writes an entry with a time to live or a condition, and returns its new version. */
+  public long put(String key, String value, PutOptions options) {
+    return put(key, ByteString.copyFromUtf8(value), options);
+  }
+
+  public long put(String key, ByteString value, PutOptions options) {
+    Transaction put = transaction().put(key, value, options);
+    return put.isPlain()
+        ? client.putEntry(put.onlyOperation().getPutEntry()).getVersion()
+        : put.commit().results().get(0).version();
+  }
+
+  /** Returns the entry, or empty if it does not exist. All reads are linearizable. */
   public Optional<KeyValue> get(String key) {
-    var request = GetEntryRequest.newBuilder().setNamespace(namespace).setKey(key).build();
-    return ifKeyExists(() -> keyValueOf(client.getEntry(request).getEntry()));
+    return stat(key).map(StoredEntry::keyValue);
+  }
+
+  /** Like {@link #get}, and also returns the entry's history and time to live. */
+  public Optional<StoredEntry> stat(String key) {
+    return ifKeyExists(() -> StoredEntry.of(client.getEntry(getOf(key)).getEntry()));
+  }
+
+  /** Reads one or more keys. Up to 1,000 keys and 1 MiB are read at one position. */
+  public Lookup getMany(Collection<String> keys) {
+    return reads.getMany(List.copyOf(keys));
   }
 
   /** Deletes an entry. Returns false if it did not exist. */
   public boolean delete(String key) {
-    var request = DeleteEntryRequest.newBuilder().setNamespace(namespace).setKey(key).build();
-    return ifKeyExists(() -> guard == null
-        ? client.deleteEntry(request)
-        : commit(Operation.newBuilder().setDeleteEntry(request))).isPresent();
+    return delete(key, new DeleteOptions());
   }
 
-  /** Deletes the entries under a non-empty prefix one at a time, except locks. Returns how many. */
+  public boolean delete(String key, DeleteOptions options) {
+    Transaction delete = transaction().deleteExisting(key, options);
+    return ifKeyExists(() -> delete.isPlain()
+        ? client.deleteEntry(delete.onlyOperation().getDeleteEntry())
+        : delete.commit()).isPresent();
+  }
+
+  /** Like {@link Transaction#deleteRange}. Returns the number of deleted entries. */
+  public long deleteRange(Range range) {
+    return transaction().deleteRange(range).commit().results().get(0).deletedCount();
+  }
+
+  /**
+   * Deletes the entries under a non-empty prefix, except locks, and returns how many. Unlike {@link
+   * #deleteRange}, it takes any number of entries and is not atomic.
+   */
   public int deletePrefix(String prefix) {
     if (prefix.isEmpty()) {
       throw new IllegalArgumentException(
           "the prefix is empty, which would delete every entry of the namespace");
     }
+    List<String> keys = scan(Range.prefix(prefix), new ScanOptions().keysOnly()).entries().stream()
+        .filter(entry -> entry.lockToken() == 0).map(StoredEntry::key).toList();
     int count = 0;
-    for (Entry entry : readPages(prefix, /* keysOnly= */ true)) {
-      count += entry.getLockNumber() == 0 && delete(entry.getKey()) ? 1 : 0;
+    for (int i = 0; i < keys.size(); i += MAX_KEYS_PER_DELETE) {
+      count += deleteGroup(keys.subList(i, Math.min(keys.size(), i + MAX_KEYS_PER_DELETE)));
     }
     return count;
   }
 
+  /** Returns an empty transaction, with this view's namespace and guard. */
+  public Transaction transaction() {
+    var transaction = new Transaction(client, namespace);
+    return guard == null ? transaction : transaction.require(guard);
+  }
+
   /** Returns all entries under a prefix, sorted by key, as they were at one moment. */
   public List<KeyValue> list(String prefix) {
-    return readPages(prefix, /* keysOnly= */ false).stream().map(Kvorum::keyValueOf).toList();
+    return scan(Range.prefix(prefix)).entries().stream().map(StoredEntry::keyValue).toList();
+  }
+
+  /** Returns all entries of a range, as they were at one position. */
+  public Page scan(Range range) {
+    return scan(range, new ScanOptions());
+  }
+
+  public Page scan(Range range, ScanOptions options) {
+    return reads.scan(range, options);
+  }
+
+  /** Returns the number of entries in a range. */
+  public long count(Range range) {
+    return count(range, "");
+  }
+
+  /** Returns the number of entries and prefixes that a scan with this delimiter would return. */
+  public long count(Range range, String delimiter) {
+    return reads.count(range, delimiter);
   }
 
   /** Like {@link #watchPrefix}, for one key. */
   public MetadataWatcher watch(String key, Consumer<EntryEvent> listener) {
-    if (key.isEmpty()) {
-      throw new IllegalArgumentException("the key is empty; use watchPrefix to watch all entries");
-    }
-    return new EntryEvents(rangeOf(key).setExact(true).build(), listener).start(client);
+    return watchKeyBatches(key, new EntryEvents(listener));
   }
 
   /**
@@ -137,7 +193,36 @@ public final class Kvorum implements AutoCloseable {
    * the difference to the current state. An exception from the listener is logged and ignored.
    */
   public MetadataWatcher watchPrefix(String prefix, Consumer<EntryEvent> listener) {
-    return new EntryEvents(rangeOf(prefix).build(), listener).start(client);
+    return watchBatches(prefix, new EntryEvents(listener));
+  }
+
+  /**
+   * Reports a snapshot of the entries under a prefix, and then one batch for each commit that
+   * changes them. If the stream cannot be resumed after an outage, another snapshot follows. An
+   * exception from the listener stops the watcher.
+   */
+  public MetadataWatcher watchBatches(String prefix, Consumer<Batch> listener) {
+    return new EntryBatches(prefixRange(prefix), null, listener).start(client);
+  }
+
+  /**
+   * Reports the commits after {@code since}, which is the position of a read, a commit or a batch.
+   * It returns at once, and never reports a snapshot. If the commits are not available, {@link
+   * MetadataWatcher#ended} fails with POSITION_OUT_OF_RANGE, POSITION_DISCARDED or
+   * GENERATION_MISMATCH, and the caller must read the entries again.
+   */
+  public MetadataWatcher watchBatches(String prefix, Position since, Consumer<Batch> listener) {
+    return new EntryBatches(prefixRange(prefix), Objects.requireNonNull(since), listener)
+        .start(client);
+  }
+
+  /** Like {@link #watchBatches}, for one key. */
+  public MetadataWatcher watchKeyBatches(String key, Consumer<Batch> listener) {
+    return new EntryBatches(keyRange(key), null, listener).start(client);
+  }
+
+  public MetadataWatcher watchKeyBatches(String key, Position since, Consumer<Batch> listener) {
+    return new EntryBatches(keyRange(key), Objects.requireNonNull(since), listener).start(client);
   }
 
   /** Writes an entry that outlives this process by at most {@code ttl}, which is 1 s to 1 h. */
@@ -146,7 +231,8 @@ public final class Kvorum implements AutoCloseable {
   }
 
   public EphemeralEntry register(String key, ByteString value, Duration ttl) {
-    return new EphemeralEntry(client, putOf(key, value).build(), ttl);
+    var put = PutEntryRequest.newBuilder().setNamespace(namespace).setKey(key).setValue(value);
+    return new EphemeralEntry(client, put.build(), ttl);
   }
 
   public ClusterLock lock(String key, Duration ttl) {
@@ -165,48 +251,35 @@ public final class Kvorum implements AutoCloseable {
     }
   }
 
-  private PutEntryRequest.Builder putOf(String key, ByteString value) {
-    return PutEntryRequest.newBuilder().setNamespace(namespace).setKey(key).setValue(value);
+  GetEntryRequest getOf(String key) {
+    return GetEntryRequest.newBuilder().setNamespace(namespace).setKey(key).build();
   }
 
-  private EntryRange.Builder rangeOf(String prefix) {
-    return EntryRange.newBuilder().setNamespace(namespace).setPrefix(prefix);
+  private EntryRange prefixRange(String prefix) {
+    return EntryRange.newBuilder().setNamespace(namespace).setPrefix(prefix).build();
   }
 
-  private long write(PutEntryRequest put) {
-    return guard == null
-        ? client.putEntry(put).getVersion()
-        : commit(Operation.newBuilder().setPutEntry(put)).getPutEntry().getVersion();
+  private EntryRange keyRange(String key) {
+    if (key.isEmpty()) {
+      throw new IllegalArgumentException("the key is empty; use watchPrefix to watch all entries");
+    }
+    return prefixRange(key).toBuilder().setExact(true).build();
   }
 
-  private OperationResult commit(Operation.Builder operation) {
-    var request = CommitRequest.newBuilder().addPreconditions(guard).addOperations(operation);
-    return client.commit(request.build()).getResults(0);
-  }
-
-  private List<Entry> readPages(String prefix, boolean keysOnly) {
-    var request = ListEntriesRequest.newBuilder()
-        .setNamespace(namespace).setPrefix(prefix).setKeysOnly(keysOnly);
-    for (int restarts = 0; ; restarts++) {
-      List<Entry> found = new ArrayList<>();
-      request.clearPage();
-      try {
-        do {
-          var response = client.listEntries(request.build());
-          found.addAll(response.getEntriesList());
-          request.getPageBuilder().setPageToken(response.getPage().getNextPageToken());
-        } while (!request.getPage().getPageToken().isEmpty());
-        return found;
-      } catch (KvorumException e) {
-        if (e.reason() != ErrorReason.PAGE_TOKEN_EXPIRED || restarts == MAX_LIST_RESTARTS) {
-          throw e;
-        }
+  private int deleteGroup(List<String> keys) {
+    try {
+      return (int) transaction().deleteAll(keys).commit().results().get(0).deletedCount();
+    } catch (KvorumException e) {
+      if (e.reason() != ErrorReason.INVALID_REQUEST && e.code() != Code.UNIMPLEMENTED) {
+        throw e;
       }
     }
-  }
-
-  private static KeyValue keyValueOf(Entry entry) {
-    return new KeyValue(entry.getKey(), entry.getValue(), entry.getVersion());
+    // An older controller does not know the operation.
+    int count = 0;
+    for (String key : keys) {
+      count += delete(key) ? 1 : 0;
+    }
+    return count;
   }
 
   static <T> Optional<T> ifKeyExists(Supplier<T> call) {

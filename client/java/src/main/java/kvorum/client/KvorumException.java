@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.Objects;
+import kvorum.v1.Common.ItemStatus;
 import kvorum.v1.Error.ErrorReason;
 
 /** The failure of a call. Programs should use its fields, because the message is for people. */
@@ -144,6 +145,14 @@ public final class KvorumException extends RuntimeException {
       info = ErrorInfo.getDefaultInstance();
     }
     return new KvorumException(status.getCode(), info, delay, describe(status));
+  }
+
+  /** Creates the error of one key of a read. */
+  static KvorumException of(ItemStatus item) {
+    ErrorInfo info = ownInfo(ErrorReason.UNKNOWN, "not_executed", "no").toBuilder()
+        .setDomain("kvorum").setReason(item.getReason()).build();
+    Code code = Status.fromCodeValue(item.getCode()).getCode();
+    return new KvorumException(code, info, Duration.ZERO, item.getMessage());
   }
 
   /** Creates an error that this client detected before sending anything. */

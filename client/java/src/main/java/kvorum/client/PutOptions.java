@@ -1,0 +1,38 @@
+package kvorum.client;
+
+import java.time.Duration;
+
+/**
+ * The time to live and the conditions of a put. If a condition does not hold, the put fails with
+ * INVALID_UPDATE_VERSION. Not thread-safe.
+ */
+public final class PutOptions {
+  // Each is null if it is not set.
+  Duration ttl;
+  Long expectedVersion;
+  Long expectedWrites;
+
+  /**
+   * Deletes the entry after at least this time, which does not pass while there is no leader. A
+   * later put replaces or clears it. Needs metadata.version 10.
+   */
+  public PutOptions ttl(Duration time) {
+    ttl = time;
+    return this;
+  }
+
+  /** Requires this version, or for 0 that the key does not exist. */
+  public PutOptions expectedVersion(long version) {
+    expectedVersion = version;
+    return this;
+  }
+
+  /**
+   * Requires this {@link StoredEntry#writeCount}, or for 0 that the key does not exist. Needs
+   * metadata.version 10.
+   */
+  public PutOptions expectedWrites(long count) {
+    expectedWrites = count;
+    return this;
+  }
+}
