@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds the release artifacts: the archive, Debian packages, the image, checksums, and release notes
 # with the user-visible changes and the steps to upgrade and roll back.
-#   1. Set the version in CMakeLists.txt, client/java/pom.xml and deploy/helm/kvorum/Chart.yaml.
+#   1. Set the version in CMakeLists.txt, client/java/{,pulsar/}pom.xml and deploy/helm/kvorum/Chart.yaml.
 #   2. git tag -a v0.4.0 --cleanup=whitespace -F FILE    FILE lists the changes, in Markdown
 #   3. deploy/release.sh [--without-image] [DIR]      at that tag; default: build/release-0.4.0
 set -euo pipefail

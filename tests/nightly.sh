@@ -8,6 +8,7 @@
 #   kafka            fault runs, migration and restore with Kafka brokers
 #   kafka-versions   a fault run with brokers of all supported releases
 #   kafka-suite      Kafka's own integration tests
+#   pulsar           Pulsar's tests of metadata stores, and a Pulsar broker and bookie through failovers
 #   upgrade          a rolling upgrade and rollback from metadata levels 6 to 8, with Kafka brokers
 #   unsigned-char    the unit tests with -funsigned-char, as on arm64
 #   arm64            the storage tests and a mixed quorum, cross-compiled and emulated
@@ -20,9 +21,9 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 source tests/tools/phases.sh
 
-all=(optimized asan tsan slow kafka kafka-versions kafka-suite upgrade unsigned-char arm64 mutants fuzz
+all=(optimized asan tsan slow kafka kafka-versions kafka-suite pulsar upgrade unsigned-char arm64 mutants fuzz
     debian-12 debian-13 conda kubernetes)
-usage() { sed -n '2,18s/^# \{0,1\}//p' tests/nightly.sh; }
+usage() { sed -n '2,19s/^# \{0,1\}//p' tests/nightly.sh; }
 
 ctest_options=(--output-on-failure --no-tests=error --parallel "$(test_slots)")
 
@@ -60,7 +61,7 @@ run_slow() {
     type -P traefik >/dev/null || add_from_conda traefik || echo "nightly: the tests with traefik will be skipped." >&2
     build release
     cmake --build --preset release --target benchmarks || status=1
-    run_tests release --label-regex slow --exclude-regex '^kafka_' || status=1
+    run_tests release --label-regex slow --exclude-regex '^(kafka|pulsar)_' || status=1
     return "$status"
 }
 
@@ -96,6 +97,10 @@ run_part() {
         kafka-suite)
             deploy/build.sh release
             tests/kafka/suite/run.py build/release/bin
+            ;;
+        pulsar)
+            build release
+            run_tests release --tests-regex '^pulsar_'
             ;;
         upgrade)
             build release

@@ -63,7 +63,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [optimized, asan, tsan, slow, kafka, kafka-versions, kafka-suite, upgrade, unsigned-char, mutants, fuzz, conda]
+        part: [optimized, asan, tsan, slow, kafka, kafka-versions, kafka-suite, pulsar, upgrade, unsigned-char, mutants, fuzz, conda]
     container:
       image: debian:13
       options: --privileged --init

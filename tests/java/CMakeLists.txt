@@ -19,6 +19,11 @@ add_test(NAME java_central_test
                  ${CMAKE_CURRENT_BINARY_DIR}/central)
 set_tests_properties(java_central_test PROPERTIES LABELS slow TIMEOUT 1200 SKIP_RETURN_CODE 77)
 
+add_test(NAME pulsar_test
+         COMMAND ${PROJECT_SOURCE_DIR}/tests/pulsar/pulsar_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
+                 ${CMAKE_CURRENT_BINARY_DIR}/pulsar)
+set_tests_properties(pulsar_test PROPERTIES LABELS slow TIMEOUT 5400 SKIP_RETURN_CODE 77 PROCESSORS 2)
+
 file(GLOB consumers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/released/*/Consumer.java)
 foreach(consumer ${consumers})
   cmake_path(GET consumer PARENT_PATH release)

@@ -1,0 +1,139 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<!-- Needs the installed client. See docs/development/pulsar.md. -->
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>kvorum</groupId>
+  <artifactId>kvorum-pulsar</artifactId>
+  <version>0.4.0</version>
+  <description>A metadata store for Apache Pulsar and its bookies, on Kvorum</description>
+  <licenses>
+    <license><name>Apache-2.0</name></license>
+  </licenses>
+
+  <properties>
+    <pulsar.version>4.0.7</pulsar.version>
+    <output>${project.basedir}/../../../build/java</output>
+    <maven.compiler.release>17</maven.compiler.release>
+    <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
+  </properties>
+
+  <dependencies>
+    <dependency>
+      <groupId>kvorum</groupId>
+      <artifactId>kvorum-client</artifactId>
+      <version>${project.version}</version>
+    </dependency>
+    <!-- Without Pulsar's dependencies, because Maven would also search Pulsar's own list of
+         repositories for them, and would mix their versions into the client's. -->
+    <dependency>
+      <groupId>org.apache.pulsar</groupId>
+      <artifactId>pulsar-metadata</artifactId>
+      <version>${pulsar.version}</version>
+      <scope>provided</scope>
+      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
+    </dependency>
+    <dependency>
+      <groupId>io.opentelemetry</groupId>
+      <artifactId>opentelemetry-api</artifactId>
+      <version>1.45.0</version>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>com.fasterxml.jackson.core</groupId>
+      <artifactId>jackson-core</artifactId>
+      <version>2.17.2</version>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-api</artifactId>
+      <version>2.0.13</version>
+      <scope>provided</scope>
+    </dependency>
+  </dependencies>
+
+  <!-- Pulsar's POM names these third-party repositories. An entry with the same id replaces each. -->
+  <repositories>
+    <repository>
+      <id>confluent</id>
+      <url>https://repo.maven.apache.org/maven2</url>
+      <releases><enabled>false</enabled></releases>
+      <snapshots><enabled>false</enabled></snapshots>
+    </repository>
+    <repository>
+      <id>maven.restlet.org</id>
+      <url>https://repo.maven.apache.org/maven2</url>
+      <releases><enabled>false</enabled></releases>
+      <snapshots><enabled>false</enabled></snapshots>
+    </repository>
+  </repositories>
+
+  <build>
+    <directory>${output}/pulsar</directory>
+    <finalName>kvorum-pulsar</finalName>
+    <plugins>
+      <plugin>
+        <artifactId>maven-compiler-plugin</artifactId>
+        <version>3.10.1</version>
+        <configuration>
+          <showWarnings>true</showWarnings>
+          <proc>none</proc>
+          <compilerArgs><arg>-Xlint:all,-path,-classfile,-serial,-try</arg></compilerArgs>
+        </configuration>
+      </plugin>
+      <plugin>
+        <artifactId>maven-resources-plugin</artifactId>
+        <version>3.3.0</version>
+      </plugin>
+      <plugin>
+        <artifactId>maven-jar-plugin</artifactId>
+        <version>3.3.0</version>
+        <!-- Otherwise a second build would shade the shaded jar. -->
+        <configuration><forceCreation>true</forceCreation></configuration>
+      </plugin>
+      <!-- The jar has private copies of the client's libraries, because Pulsar has other versions. -->
+      <plugin>
+        <artifactId>maven-shade-plugin</artifactId>
+        <version>3.6.0</version>
+        <executions>
+          <execution>
+            <goals><goal>shade</goal></goals>
+            <configuration>
+              <createDependencyReducedPom>false</createDependencyReducedPom>
+              <artifactSet>
+                <excludes>
+                  <exclude>*:*annotations</exclude>
+                  <exclude>com.google.code.findbugs:jsr305</exclude>
+                  <exclude>org.checkerframework:*</exclude>
+                  <exclude>org.jspecify:*</exclude>
+                </excludes>
+              </artifactSet>
+              <filters>
+                <filter>
+                  <artifact>*:*</artifact>
+                  <excludes>
+                    <exclude>**/*.proto</exclude>
+                    <exclude>**/module-info.class</exclude>
+                    <exclude>META-INF/io.netty.versions.properties</exclude>
+                    <exclude>META-INF/native-image/**</exclude>
+                    <exclude>META-INF/services/reactor.*</exclude>
+                  </excludes>
+                </filter>
+              </filters>
+              <relocations>
+                <relocation><pattern>com.google.</pattern><shadedPattern>kvorum.shaded.com.google.</shadedPattern></relocation>
+                <relocation><pattern>io.grpc.</pattern><shadedPattern>kvorum.shaded.io.grpc.</shadedPattern></relocation>
+                <relocation><pattern>io.netty.</pattern><shadedPattern>kvorum.shaded.io.netty.</shadedPattern></relocation>
+                <relocation><pattern>io.perfmark.</pattern><shadedPattern>kvorum.shaded.io.perfmark.</shadedPattern></relocation>
+                <relocation><pattern>io.vavr.</pattern><shadedPattern>kvorum.shaded.io.vavr.</shadedPattern></relocation>
+              </relocations>
+              <transformers>
+                <transformer implementation="org.apache.maven.plugins.shade.resource.ServicesResourceTransformer"/>
+              </transformers>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
+  </build>
+</project>

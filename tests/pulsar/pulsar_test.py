@@ -1,0 +1,182 @@
+#!/usr/bin/python3
+"""Tests the provider for Apache Pulsar with Pulsar's own tests, and with a real broker and bookie.
+
+Usage: pulsar_test.py BIN_DIR WORK_DIR [TEST ...]     WORK_DIR keeps the Maven repository between runs
+Exits with 77 (skipped) if Maven Central is unreachable.
+"""
+import os
+import re
+import sys
+import unittest
+from pathlib import Path
+
+from harness import TOP, Process, Quorum, run, try_run, wait_for
+
+BIN, WORK = (Path(sys.argv.pop(1)).resolve() for _ in range(2))
+HERE = Path(__file__).resolve().parent
+# Pulsar's launcher sets all of these except the first.
+JAVA_FLAGS = [
+    "-Dpulsar.metadatastore.providers=kvorum.pulsar.KvorumMetadataStoreProvider",
+    "-Dbookkeeper.metadata.bookie.drivers=org.apache.pulsar.metadata.bookkeeper.PulsarMetadataBookieDriver",
+    "-Dbookkeeper.metadata.client.drivers=org.apache.pulsar.metadata.bookkeeper.PulsarMetadataClientDriver",
+    *(f"--add-opens=java.base/{package}=ALL-UNNAMED"
+      for package in ("java.io", "java.lang", "java.nio", "java.util.zip", "jdk.internal.misc", "sun.net")),
+    "--add-opens=java.management/sun.management=ALL-UNNAMED",
+    "--add-opens=jdk.management/com.sun.management.internal=ALL-UNNAMED",
+    "--add-opens=java.base/jdk.internal.platform=ALL-UNNAMED",
+    f"-Dlog4j.configurationFile={HERE / 'log4j2.properties'}",
+]
+PULSAR_TEST_COUNT = 124
+START_TIMEOUT_S = 600
+MESSAGES_PER_LEDGER = 5
+
+BOOKIE_SETTINGS = """
+metadataServiceUri=metadata-store:{url}
+bookiePort={port}
+advertisedAddress=127.0.0.1
+listeningInterface=lo
+allowLoopback=true
+journalDirectories=journal
+ledgerDirectories=ledgers
+diskUsageThreshold=0.999
+diskUsageWarnThreshold=0.99
+"""
+# Short ledgers make the broker write metadata all the time.
+BROKER_SETTINGS = f"""
+clusterName=test
+metadataStoreUrl={{url}}
+bindAddress=127.0.0.1
+advertisedAddress=127.0.0.1
+brokerServicePort={{port}}
+webServicePort={{web_port}}
+managedLedgerDefaultEnsembleSize=1
+managedLedgerDefaultWriteQuorum=1
+managedLedgerDefaultAckQuorum=1
+managedLedgerMaxEntriesPerLedger={MESSAGES_PER_LEDGER}
+managedLedgerMinLedgerRolloverTimeMinutes=0
+"""
+
+
+def maven(project: Path, *arguments: str) -> None:
+    done = try_run("mvn", "--batch-mode", "--quiet", f"-Dmaven.repo.local={WORK / 'repository'}", f"-Doutput={WORK}",
+                   "--file", project, *arguments)
+    if done.returncode:
+        is_offline = "Could not transfer artifact" in done.stdout and "from/to central" in done.stdout
+        print(done.stdout, "skipped: Maven Central is unreachable" if is_offline else "", sep="\n")
+        sys.exit(77 if is_offline else 1)
+
+
+def classpath() -> str:
+    return f"{WORK}/tests:{(WORK / 'pulsar-classpath').read_text(encoding='utf-8')}:{WORK}/pulsar/kvorum-pulsar.jar"
+
+
+def build() -> None:
+    os.environ["MAVEN_OPTS"] = f"-XX:TieredStopAtLevel=1 -XX:+UseSerialGC {os.environ.get('MAVEN_OPTS', '')}"
+    maven(TOP / "client/java", "install")
+    maven(TOP / "client/java/pulsar", "-Dmaven.compiler.failOnWarning", "package")
+    maven(HERE, "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath",
+          f"-Dmdep.outputFile={WORK / 'pulsar-classpath'}")
+    run("javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", classpath(), "-d", WORK / "tests",
+        *HERE.glob("*.java"))
+
+
+def java(quorum: Quorum, main: str, *arguments: str | Path, log_level: str = "info") -> Process:
+    return quorum.spawn("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx1g", *JAVA_FLAGS,
+                        f"-Dlog.level={log_level}", f"-Djava.io.tmpdir={quorum.folder}", "-cp", classpath(), main,
+                        *arguments, name=main.rpartition(".")[2], cwd=quorum.folder)
+
+
+class PulsarTest(unittest.TestCase):
+    def start_quorum(self, size: int, secure: bool = False) -> Quorum:
+        quorum = self.enterContext(Quorum(BIN, size, secure))
+        self.addCleanup(quorum.save_logs, WORK / "logs" / self.id().rpartition(".")[2])
+        return quorum
+
+    def test_only_maven_central_was_asked(self) -> None:
+        notes = [*(WORK / "repository").rglob("_remote.repositories"), *(WORK / "repository").rglob("*.lastUpdated")]
+        text = "".join(note.read_text(encoding="utf-8") for note in notes)
+        self.assertEqual(set(re.findall(r">(.+)=$", text, re.MULTILINE)), {"central"})
+        self.assertLessEqual(set(re.findall(r"https?\\://([^/]+)", text)), {"repo.maven.apache.org", "repo1.maven.org"})
+
+    def test_pulsars_store_tests_pass(self) -> None:
+        quorum = self.start_quorum(3)
+        suite = java(quorum, "StoreSuite", quorum.endpoints, log_level="off")
+        status = suite.wait(timeout=3000)
+        self.assertEqual(status, 0, "".join(line for line in suite.lines if not line.startswith("PASSED")))
+        self.assertEqual(len(suite.find(r"^PASSED org\.apache\.")), PULSAR_TEST_COUNT)
+        self.assertTrue(suite.find(r"^PASSED ProviderTest\."))
+
+    def test_caches_are_cleared_when_a_restore_ends_the_watch(self) -> None:
+        quorum = self.start_quorum(1, secure=True)
+        backup = quorum.folder / "backup"
+        quorum.ctl("entry", "put", "--namespace", "pulsar", "/a/kept", "")
+        quorum.ctl("backup", "save", backup)
+        quorum.ctl("entry", "put", "--namespace", "pulsar", "/a/lost", "")
+        reader = java(quorum, "CacheReader", f"kvorum://{quorum.endpoints}/pulsar?tls={quorum.certificates / 'admin'}")
+        reader.expect("^ready")
+        print("/a", file=reader.popen.stdin, flush=True)
+        self.assertEqual(reader.expect("^children (.*)"), "[kept, lost]")
+
+        quorum.wipe()
+        quorum.init("--from-backup", backup, "--trust-backup")
+        reader.expect("^session SessionReestablished")
+        print("/a", file=reader.popen.stdin, flush=True)
+        self.assertEqual(reader.expect("^children (.*)", 2), "[kept]")
+        quorum.ctl("entry", "put", "--namespace", "pulsar", "/a/new", "")
+        reader.expect("^notified Created /a/new")
+
+    def start_pulsar(self, quorum: Quorum, port: int) -> Process:
+        """Creates a cluster as docs/development/pulsar.md says, and returns its broker."""
+        url, web_port = f"kvorum://{quorum.endpoints}/pulsar", quorum.reserve_port()
+        setup = java(quorum, "org.apache.pulsar.PulsarClusterMetadataSetup", "--cluster", "test",
+                     "--metadata-store", url, "--configuration-store", url,
+                     "--web-service-url", f"http://127.0.0.1:{web_port}",
+                     "--broker-service-url", f"pulsar://127.0.0.1:{port}")
+        self.assertEqual(setup.wait(START_TIMEOUT_S), 0, setup)
+        (quorum.folder / "bookie.conf").write_text(
+            BOOKIE_SETTINGS.format(url=url.replace(",", ";"), port=quorum.reserve_port()), encoding="utf-8")
+        (quorum.folder / "broker.conf").write_text(
+            BROKER_SETTINGS.format(url=url, port=port, web_port=web_port), encoding="utf-8")
+        bookie = java(quorum, "org.apache.bookkeeper.server.Main", "--conf", "bookie.conf")
+        bookie.expect("Started component bookie-server", timeout=START_TIMEOUT_S)
+        return self.start_broker(quorum)
+
+    def start_broker(self, quorum: Quorum) -> Process:
+        broker = java(quorum, "org.apache.pulsar.PulsarBrokerStarter", "--broker-conf", "broker.conf")
+        broker.expect("messaging service is ready", timeout=START_TIMEOUT_S)
+        return broker
+
+    def test_no_message_is_lost_while_the_leader_is_killed(self) -> None:
+        quorum = self.start_quorum(3)
+        port = quorum.reserve_port()
+        broker = self.start_pulsar(quorum, port)
+        sender = java(quorum, "Traffic", f"pulsar://127.0.0.1:{port}", "send", log_level="warn")
+
+        def await_new_ledgers() -> None:
+            count = len(sender.find("^acknowledged")) + 20 * MESSAGES_PER_LEDGER
+            sender.expect("^acknowledged", count, timeout=START_TIMEOUT_S)
+
+        for _ in range(3):
+            await_new_ledgers()
+            leader = quorum.leader()
+            quorum.nodes[leader].kill()
+            await_new_ledgers()
+            quorum.start(leader)
+            quorum.wait_until_ready()
+        print("stop", file=sender.popen.stdin, flush=True)
+        self.assertEqual(sender.wait(), 0, sender)
+        sent = sender.find(r"^acknowledged (\d+)")[-1]
+
+        # A new broker can find the messages only through the metadata.
+        self.assertTrue(broker.is_running(), broker)
+        broker.kill()
+        wait_for(lambda: len(quorum.ctl("session", "list")["sessions"]) == 1, "only the bookie has a session")
+        self.start_broker(quorum)
+        reader = java(quorum, "Traffic", f"pulsar://127.0.0.1:{port}", "read", sent, log_level="warn")
+        self.assertEqual(reader.wait(START_TIMEOUT_S), 0, reader)
+        print(f"{sent} messages were sent and read through three failovers")
+
+
+if __name__ == "__main__":
+    build()
+    unittest.main()
