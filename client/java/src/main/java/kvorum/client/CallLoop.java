@@ -1,17 +1,11 @@
 package kvorum.client;
 
 import com.google.protobuf.Message;
-import io.grpc.CallOptions;
-import io.grpc.ClientInterceptors;
 import io.grpc.Context;
 import io.grpc.Deadline;
 import io.grpc.ManagedChannel;
-import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status.Code;
-import io.grpc.StatusRuntimeException;
-import io.grpc.stub.ClientCalls;
-import io.grpc.stub.MetadataUtils;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import kvorum.client.KvorumException.Outcome;
@@ -20,8 +14,11 @@ import kvorum.v1.Common.ResponseHeader;
 import kvorum.v1.Common.WriteOptions;
 import kvorum.v1.Error.ErrorReason;
 
-/** Runs the attempts of one call. Used by the calling thread only. */
-final class CallLoop {
+/**
+ * Decides where the attempts of one call go, and whether another one follows. {@link #run} makes
+ * them on the calling thread, and AsyncCall without a thread. Used by one thread at a time.
+ */
+final class CallLoop<Q extends Message, R extends Message> {
   /**
    * The parameters of a call.
    *
@@ -36,6 +33,8 @@ final class CallLoop {
 
   private final Endpoints endpoints;
   private final Plan plan;
+  private final MethodDescriptor<Q, R> method;
+  private final Q request;
   private final Deadline lastRetry;
   private final Backoff backoff = new Backoff(20, 250);
   private int movesSincePause;
@@ -44,60 +43,134 @@ final class CallLoop {
   private int agesSent;
   private boolean forwards; // there is only one address, or a follower has refused the call
 
-  CallLoop(Endpoints endpoints, Plan plan) {
+  // Of the current attempt.
+  private String endpoint;
+  private ManagedChannel channel; // null until it is connected
+  private long startMillis;
+  private boolean omitsAge;
+
+  CallLoop(Endpoints endpoints, Plan plan, MethodDescriptor<Q, R> method, Q request) {
     this.endpoints = endpoints;
     this.plan = plan;
+    this.method = method;
+    this.request = request;
     forwards = plan.pinned().isEmpty() && endpoints.hasOneAddress();
     long tenth = plan.deadline().timeRemaining(TimeUnit.MILLISECONDS) / 10;
     lastRetry =
         plan.deadline().offset(-Math.min(RETRY_RESERVE_MILLIS, tenth), TimeUnit.MILLISECONDS);
-  }
-
-  <Q extends Message, R extends Message> R run(MethodDescriptor<Q, R> method, Q request) {
     if (plan.kind() == CallKind.ONCE && optionsOf(request).hasFirstAttemptAgeMs()) {
       firstLostMillis = nowMillis() - optionsOf(request).getFirstAttemptAgeMs();
     }
+  }
+
+  R run() {
     try {
-      return repeat(method, request);
+      return repeat();
     } catch (KvorumException error) {
-      // Only a final error from a controller settles the outcome of a lost attempt.
-      boolean isSettled = error.isFromController() && Failure.classify(error) != Failure.TRANSIENT
-          && error.reason() != ErrorReason.REQUEST_TIMED_OUT;
-      // An older controller may have executed a previous retry, with its age as part of the body.
-      isSettled &= error.reason() != ErrorReason.REQUEST_ID_REUSED || agesSent <= 1;
-      throw mayBeExecuted && !isSettled ? error.asUnknownOutcome() : error;
+      throw conclude(error);
     }
   }
 
-  private <Q extends Message, R extends Message> R repeat(
-      MethodDescriptor<Q, R> method, Q request) {
-    boolean isPinned = !plan.pinned().isEmpty();
+  private R repeat() {
     while (!isCancelled()) {
-      String endpoint = isPinned ? plan.pinned() : endpoints.preferred();
-      ManagedChannel channel = null;
-      long start = nowMillis();
+      beginAttempt();
       try {
         // Connect first, so that an unreachable controller does not leave a write's outcome
         // unknown.
-        channel = isPinned
-            ? endpoints.channels.connect(endpoint, plan.deadline())
-            : endpoints.connectInTurn(endpoint, plan.deadline());
-        return noteAnswer(endpoint, sendWithAge(channel, method, request));
+        channel = plan.pinned().isEmpty()
+            ? endpoints.connectInTurn(endpoint, plan.deadline())
+            : endpoints.channels.connect(endpoint, plan.deadline());
+        return noteAnswer(send());
       } catch (KvorumException error) {
-        mayBeExecuted |= plan.kind() != CallKind.REPEATABLE && error.outcome() == Outcome.UNKNOWN;
-        if (mayBeExecuted && firstLostMillis == null) {
-          firstLostMillis = start;
-        }
-        if (Failure.classify(error) != Failure.TRANSIENT || isCancelled()) {
-          throw error;
-        }
-        steer(endpoint, channel, error);
-        if (isPinned || mayBeExecuted && plan.kind() == CallKind.WRITE || !pause(error)) {
+        Times.sleepUntil(planRetry(error, isCancelled()));
+        if (isTooLateToRetry()) {
           throw error;
         }
       }
     }
     throw KvorumException.local(Code.CANCELLED, "the caller was interrupted or cancelled");
+  }
+
+  private R send() {
+    while (true) {
+      try {
+        return attemptOn(channel).run();
+      } catch (KvorumException error) {
+        if (!dropsAgeAfter(error)) {
+          throw error;
+        }
+      }
+    }
+  }
+
+  /** Returns the endpoint to connect to. */
+  String beginAttempt() {
+    endpoint = plan.pinned().isEmpty() ? endpoints.preferred() : plan.pinned();
+    channel = null;
+    startMillis = nowMillis();
+    omitsAge = false;
+    return endpoint;
+  }
+
+  Attempt<Q, R> attemptOn(ManagedChannel connected) {
+    channel = connected;
+    Q sent = request;
+    if (carriesAge()) {
+      var options = optionsOf(request).toBuilder().clearFirstAttemptAgeMs();
+      if (!omitsAge) {
+        agesSent++;
+        options.setFirstAttemptAgeMs(nowMillis() - firstLostMillis);
+      }
+      sent = Messages.with(request, "options", options.build());
+    }
+    Deadline end = plan.deadline().minimum(Times.after(plan.attemptTimeout()));
+    return new Attempt<>(endpoints, channel, method, sent, end, forwards);
+  }
+
+  /**
+   * Returns true if the request must be sent again at once, because an older controller knows its
+   * id, but treats the age as part of the body.
+   */
+  boolean dropsAgeAfter(KvorumException error) {
+    boolean drops = carriesAge() && !omitsAge && error.reason() == ErrorReason.REQUEST_ID_REUSED;
+    omitsAge |= drops;
+    return drops;
+  }
+
+  /** Returns the time of the next attempt, or throws the error if there is none. */
+  Deadline planRetry(KvorumException error, boolean isCancelled) {
+    mayBeExecuted |= plan.kind() != CallKind.REPEATABLE && error.outcome() == Outcome.UNKNOWN;
+    if (mayBeExecuted && firstLostMillis == null) {
+      firstLostMillis = startMillis;
+    }
+    if (Failure.classify(error) != Failure.TRANSIENT || isCancelled) {
+      throw error;
+    }
+    steer(error);
+    Deadline next = Times.after(pauseAfter(error));
+    if (!plan.pinned().isEmpty() || mayBeExecuted && plan.kind() == CallKind.WRITE
+        || !next.isBefore(lastRetry)) {
+      throw error;
+    }
+    return next;
+  }
+
+  boolean isTooLateToRetry() {
+    return lastRetry.isExpired();
+  }
+
+  /** Returns the error to report for the call, given that of its last attempt. */
+  KvorumException conclude(KvorumException error) {
+    // Only a final error from a controller settles the outcome of a lost attempt.
+    boolean isSettled = error.isFromController() && Failure.classify(error) != Failure.TRANSIENT
+        && error.reason() != ErrorReason.REQUEST_TIMED_OUT;
+    // An older controller may have executed a previous retry, with its age as part of the body.
+    isSettled &= error.reason() != ErrorReason.REQUEST_ID_REUSED || agesSent <= 1;
+    return mayBeExecuted && !isSettled ? error.asUnknownOutcome() : error;
+  }
+
+  private boolean carriesAge() {
+    return plan.kind() == CallKind.ONCE && firstLostMillis != null;
   }
 
   private static boolean isCancelled() {
@@ -112,43 +185,7 @@ final class CallLoop {
     return (WriteOptions) Messages.get(request, "options");
   }
 
-  private <Q extends Message, R> R sendWithAge(
-      ManagedChannel channel, MethodDescriptor<Q, R> method, Q request) {
-    if (plan.kind() != CallKind.ONCE || firstLostMillis == null) {
-      return send(channel, method, request);
-    }
-    agesSent++;
-    var options = optionsOf(request).toBuilder();
-    options.setFirstAttemptAgeMs(nowMillis() - firstLostMillis);
-    try {
-      return send(channel, method, Messages.with(request, "options", options.build()));
-    } catch (KvorumException error) {
-      if (error.reason() != ErrorReason.REQUEST_ID_REUSED) {
-        throw error;
-      }
-    }
-    // An older controller knows the id, but treats the age as part of the body.
-    options.clearFirstAttemptAgeMs();
-    return send(channel, method, Messages.with(request, "options", options.build()));
-  }
-
-  private <Q, R> R send(ManagedChannel channel, MethodDescriptor<Q, R> method, Q request) {
-    Deadline end = plan.deadline().minimum(Times.after(plan.attemptTimeout()));
-    var headers = new Metadata();
-    headers.put(Metadata.Key.of(forwards ? "kvorum-forward" : "kvorum-no-forward",
-        Metadata.ASCII_STRING_MARSHALLER), "1");
-    try {
-      R response = ClientCalls.blockingUnaryCall(
-          ClientInterceptors.intercept(channel, MetadataUtils.newAttachHeadersInterceptor(headers)),
-          method, CallOptions.DEFAULT.withDeadline(end), request);
-      endpoints.served.add(method);
-      return response;
-    } catch (StatusRuntimeException e) {
-      throw endpoints.served.review(method, KvorumException.of(e.getStatus(), e.getTrailers()));
-    }
-  }
-
-  private <R extends Message> R noteAnswer(String endpoint, R response) {
+  R noteAnswer(R response) {
     ResponseHeader header = Messages.header(response);
     endpoints.noteNode(endpoint, header.getNodeId());
     if (header.getLeaderId() == header.getNodeId()) {
@@ -157,7 +194,7 @@ final class CallLoop {
     return response;
   }
 
-  private void steer(String endpoint, ManagedChannel channel, KvorumException error) {
+  private void steer(KvorumException error) {
     String leader = endpoints.leaderNamedBy(endpoint, error);
     endpoints.avoid(endpoint);
     // An unverified address is tried only if forwarding has failed.
@@ -176,21 +213,13 @@ final class CallLoop {
     }
   }
 
-  /**
-   * Waits before the next attempt, and returns false if the deadline comes first. The first round
-   * over the nodes needs no backoff.
-   */
-  private boolean pause(KvorumException error) {
+  /** The first round over the nodes needs no backoff. */
+  private Duration pauseAfter(KvorumException error) {
     int freeMoves = Math.max(endpoints.configured().size(), 2);
     if (error.retry() != Retry.SAME_NODE && ++movesSincePause <= freeMoves) {
-      return !lastRetry.isExpired();
+      return Duration.ZERO;
     }
     movesSincePause = 0;
-    Deadline end = Times.after(Times.max(backoff.next(), error.retryDelay()));
-    if (!end.isBefore(lastRetry)) {
-      return false;
-    }
-    Times.sleepUntil(end);
-    return !lastRetry.isExpired();
+    return Times.max(backoff.next(), error.retryDelay());
   }
 }

@@ -85,6 +85,14 @@ final class Channels {
     }
   }
 
+  /** Returns the endpoint's channel if it is connected, and otherwise null. */
+  synchronized ManagedChannel ifConnected(String endpoint) {
+    Link link = links.get(endpoint);
+    boolean isConnected =
+        link != null && link.wasReady && link.channel.getState(false) == ConnectivityState.READY;
+    return isConnected ? link.channel : null;
+  }
+
   /** Makes the next call use a new connection. Calls that are open on this one continue. */
   synchronized void retire(ManagedChannel channel) {
     links.values().removeIf(link -> link.channel == channel);

@@ -8,8 +8,10 @@ import java.util.HashSet;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
 import kvorum.v1.Broker.ClaimPartitionsRequest;
 import kvorum.v1.Common.Consistency;
 import kvorum.v1.Common.Position;
@@ -18,7 +20,16 @@ import kvorum.v1.Common.ReadOptions;
 import kvorum.v1.Common.ResponseHeader;
 import kvorum.v1.Common.Wait;
 import kvorum.v1.Common.WriteOptions;
+import kvorum.v1.EntryOuterClass.DeleteEntryRequest;
+import kvorum.v1.EntryOuterClass.DeleteEntryResponse;
+import kvorum.v1.EntryOuterClass.GetEntryRequest;
+import kvorum.v1.EntryOuterClass.GetEntryResponse;
+import kvorum.v1.EntryOuterClass.PutEntryRequest;
+import kvorum.v1.EntryOuterClass.PutEntryResponse;
+import kvorum.v1.EntryServiceGrpc;
 import kvorum.v1.Metadata.AwaitAppliedRequest;
+import kvorum.v1.Metadata.CommitRequest;
+import kvorum.v1.Metadata.CommitResponse;
 import kvorum.v1.MetadataServiceGrpc;
 import kvorum.v1.Quorum.DescribeQuorumRequest;
 import kvorum.v1.Quorum.DescribeQuorumResponse;
@@ -36,6 +47,10 @@ public final class ControllerClient extends ControllerCalls {
 
   private record Settings(
       String clusterId, Duration timeout, String pinned, boolean readsOwnWrites) {}
+
+  /** A call with its final request. {@code brokerWait} is null unless it waits for brokers. */
+  private record Prepared<Q>(
+      Q request, CallLoop.Plan plan, AwaitAppliedRequest brokerWait, Deadline start) {}
 
   final Endpoints endpoints;
   private final AtomicReference<Position> lastPosition; // shared by all views
@@ -122,6 +137,26 @@ public final class ControllerClient extends ControllerCalls {
     return answer;
   }
 
+  /**
+   * Like {@link #putEntry}, but returns at once. See {@link AsyncKvorum} for the rules of the
+   * futures.
+   */
+  public CompletableFuture<PutEntryResponse> putEntryAsync(PutEntryRequest request) {
+    return callAsync(EntryServiceGrpc.getPutMethod(), CallKind.WRITE, request, Supplier::get);
+  }
+
+  public CompletableFuture<GetEntryResponse> getEntryAsync(GetEntryRequest request) {
+    return callAsync(EntryServiceGrpc.getGetMethod(), CallKind.REPEATABLE, request, Supplier::get);
+  }
+
+  public CompletableFuture<DeleteEntryResponse> deleteEntryAsync(DeleteEntryRequest request) {
+    return callAsync(EntryServiceGrpc.getDeleteMethod(), CallKind.WRITE, request, Supplier::get);
+  }
+
+  public CompletableFuture<CommitResponse> commitAsync(CommitRequest request) {
+    return callAsync(MetadataServiceGrpc.getCommitMethod(), CallKind.WRITE, request, Supplier::get);
+  }
+
   /** Validates the request, and adds this client's cluster id unless it has one. */
   <Q extends Message> Q addressed(Q request) {
     Messages.validate(request);
@@ -133,6 +168,30 @@ public final class ControllerClient extends ControllerCalls {
   @Override
   <Q extends Message, R extends Message> R call(
       MethodDescriptor<Q, R> method, CallKind kind, Q request) {
+    Prepared<Q> call = prepare(kind, request);
+    R response = run(method, call.request, call.plan);
+    return call.brokerWait == null ? response : goOnWaiting(response, call);
+  }
+
+  /** Like {@link #call}. The future completes with the result of {@code decoder}. */
+  <Q extends Message, R extends Message, T> CompletableFuture<T> callAsync(
+      MethodDescriptor<Q, R> method, CallKind kind, Q request, AsyncCall.Decoder<R, T> decoder) {
+    Prepared<Q> call;
+    try {
+      call = prepare(kind, request);
+    } catch (KvorumException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+    var loop = new CallLoop<>(endpoints, call.plan, method, call.request);
+    return new AsyncCall<>(endpoints, call.plan, loop, decoder, response -> {
+      notePosition(response);
+      return call.brokerWait == null
+          ? CompletableFuture.completedFuture(response)
+          : CompletableFuture.supplyAsync(() -> goOnWaiting(response, call), Threads.BLOCKING);
+    }).start();
+  }
+
+  private <Q extends Message> Prepared<Q> prepare(CallKind kind, Q request) {
     Deadline deadline = Times.after(settings.timeout);
     request = addressed(request);
     AwaitAppliedRequest wait = request instanceof AwaitAppliedRequest itself ? itself : null;
@@ -155,22 +214,24 @@ public final class ControllerClient extends ControllerCalls {
         wait != null || kind == CallKind.WRITE || Messages.get(request, "wait_timeout") != null
             || (request instanceof ClaimPartitionsRequest claim && claim.hasProgress());
     Duration attemptTimeout = takesItsTime ? settings.timeout : ATTEMPT_TIMEOUT;
-    Deadline start = Times.after(Duration.ZERO);
-    R response =
-        run(method, request, new CallLoop.Plan(kind, deadline, attemptTimeout, settings.pinned));
-    boolean mayGoOn = wait != null && settings.pinned.isEmpty();
-    return mayGoOn ? goOnWaiting(response, wait, start, deadline) : response;
+    var plan = new CallLoop.Plan(kind, deadline, attemptTimeout, settings.pinned);
+    return new Prepared<>(
+        request, plan, settings.pinned.isEmpty() ? wait : null, Times.after(Duration.ZERO));
   }
 
   private <Q extends Message, R extends Message> R run(
       MethodDescriptor<Q, R> method, Q request, CallLoop.Plan plan) {
-    R response = new CallLoop(endpoints, plan).run(method, request);
+    R response = new CallLoop<>(endpoints, plan, method, request).run();
+    notePosition(response);
+    return response;
+  }
+
+  private void notePosition(Message response) {
     Position applied = Messages.header(response).getApplied();
     if (applied.getGeneration() != 0) {
       lastPosition.updateAndGet(
           last -> last != null && Positions.covers(last, applied) ? last : applied);
     }
-    return response;
   }
 
   private ReadOptions withLastPosition(ReadOptions read) {
@@ -193,14 +254,14 @@ public final class ControllerClient extends ControllerCalls {
   /**
    * Continues the wait for a write's position under each new leader, within the original timeout.
    */
-  private <R extends Message> R goOnWaiting(
-      R response, AwaitAppliedRequest wait, Deadline start, Deadline deadline) {
+  private <R extends Message> R goOnWaiting(R response, Prepared<?> call) {
+    AwaitAppliedRequest wait = call.brokerWait;
     ResponseHeader.Builder header = Messages.header(response).toBuilder();
     var ask = wait.toBuilder().setPosition(header.getPropagation().getPosition());
-    Deadline waitEnd = start
+    Deadline waitEnd = call.start
         .offset(wait.getWaitTimeout().getSeconds(), TimeUnit.SECONDS)
         .offset(wait.getWaitTimeout().getNanos(), TimeUnit.NANOSECONDS);
-    var plan = new CallLoop.Plan(CallKind.REPEATABLE, deadline, settings.timeout, "");
+    var plan = new CallLoop.Plan(CallKind.REPEATABLE, call.plan.deadline(), settings.timeout, "");
     while (header.getPropagation().getOutcome() == Propagation.Outcome.OUTCOME_LEADER_CHANGED) {
       if (wait.hasWaitTimeout()) {
         ask.setWaitTimeout(Times.toProto(Times.left(waitEnd)));

@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * Holds the connections to a cluster's controllers, maps nodes to endpoints, and chooses the
@@ -33,6 +34,7 @@ public final class Endpoints implements AutoCloseable {
   /** The node that last answered at each endpoint. Untried endpoints are absent. */
   private final Map<String, Integer> nodes = new HashMap<>();
   private final Map<String, OutageLog> outages = new HashMap<>();
+  private final Map<String, CompletableFuture<ManagedChannel>> connecting = new HashMap<>();
   private final MemberFinder members;
   private boolean discoversMembers = true;
   private String leader = "";
@@ -137,6 +139,19 @@ public final class Endpoints implements AutoCloseable {
         outageOf(endpoint).failed(e.getMessage());
       }
       throw e;
+    }
+  }
+
+  /** Like {@link #connectInTurn}, on one thread for all who wait for this endpoint. */
+  CompletableFuture<ManagedChannel> connectInTurnAsync(String endpoint) {
+    ManagedChannel channel = channels.ifConnected(endpoint);
+    if (channel != null) {
+      return CompletableFuture.completedFuture(channel);
+    }
+    synchronized (this) {
+      connecting.values().removeIf(CompletableFuture::isDone);
+      return connecting.computeIfAbsent(endpoint, unused -> CompletableFuture.supplyAsync(
+          () -> connectInTurn(endpoint, Times.after(CONNECT_SLICE)), Threads.BLOCKING));
     }
   }
 

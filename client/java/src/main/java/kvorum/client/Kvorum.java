@@ -1,7 +1,6 @@
 package kvorum.client;
 
 import com.google.protobuf.ByteString;
-import io.grpc.Status.Code;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -65,6 +64,11 @@ public final class Kvorum implements AutoCloseable {
   /** Returns a view whose puts and deletes fail with LOCK_NOT_HELD once the lock is lost. */
   public Kvorum guardedBy(HeldLock lock) {
     return new Kvorum(client, namespace, lock.guard(), false);
+  }
+
+  /** Returns a view with the same namespace and guard, whose calls return futures. */
+  public AsyncKvorum async() {
+    return new AsyncKvorum(this);
   }
 
   /** Returns the client that has the complete API. */
@@ -270,7 +274,7 @@ public final class Kvorum implements AutoCloseable {
     try {
       return (int) transaction().deleteAll(keys).commit().results().get(0).deletedCount();
     } catch (KvorumException e) {
-      if (e.reason() != ErrorReason.INVALID_REQUEST && e.code() != Code.UNIMPLEMENTED) {
+      if (e.reason() != ErrorReason.INVALID_REQUEST && !e.isUnimplemented()) {
         throw e;
       }
     }

@@ -3,10 +3,13 @@ package kvorum.client;
 import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import kvorum.v1.EntryOuterClass.DeleteEntriesRequest;
 import kvorum.v1.Metadata.CommitRequest;
+import kvorum.v1.Metadata.CommitResponse;
 import kvorum.v1.Metadata.Operation;
 import kvorum.v1.Metadata.Precondition;
+import kvorum.v1.MetadataServiceGrpc;
 
 /**
  * Collects conditions and writes, and commits them atomically. The conditions are checked before
@@ -137,6 +140,16 @@ public final class Transaction {
    */
   public Committed commit() {
     return Committed.of(client.commit(request.build()));
+  }
+
+  /** Like {@link #commit}, but returns at once. See {@link AsyncKvorum}. */
+  public CompletableFuture<Committed> commitAsync() {
+    return commitAsync(response -> Committed.of(response.get()));
+  }
+
+  <T> CompletableFuture<T> commitAsync(AsyncCall.Decoder<CommitResponse, T> decoder) {
+    return client.callAsync(
+        MetadataServiceGrpc.getCommitMethod(), CallKind.WRITE, request.build(), decoder);
   }
 
   /** Returns true if a call of Put or Delete can replace this transaction of one write. */
