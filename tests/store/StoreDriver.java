@@ -49,6 +49,9 @@ public final class StoreDriver {
 
   public static void main(String[] arguments) {
     Endpoints endpoints = Endpoints.plaintext(arguments[0]);
+    if (arguments[1].equals("unary")) {
+      endpoints.withoutBatching();
+    }
     var kv = Kvorum.using(new ControllerClient(endpoints).withTimeout(Duration.ofSeconds(60)));
     var threads = Executors.newCachedThreadPool();
     new BufferedReader(new InputStreamReader(System.in, UTF_8)).lines().forEach(line -> {

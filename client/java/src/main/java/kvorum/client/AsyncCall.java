@@ -55,7 +55,7 @@ final class AsyncCall<Q extends Message, R extends Message, T> {
       fail(KvorumException.local(Code.DEADLINE_EXCEEDED, "no connection was ready in time"));
       return;
     }
-    CompletableFuture<R> attempt = loop.attemptOn(channel).start();
+    CompletableFuture<R> attempt = loop.startOn(channel);
     sent = attempt;
     if (result.isDone()) {
       cancelAttempt();

@@ -7,6 +7,7 @@ import io.grpc.ManagedChannel;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status.Code;
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import kvorum.client.KvorumException.Outcome;
 import kvorum.client.KvorumException.Retry;
@@ -24,8 +25,10 @@ final class CallLoop<Q extends Message, R extends Message> {
    *
    * @param attemptTimeout limits each attempt, so that a hung node does not use up the deadline
    * @param pinned if not empty, the endpoint of the only attempt
+   * @param isBatchable true if an attempt may share an RPC with other calls
    */
-  record Plan(CallKind kind, Deadline deadline, Duration attemptTimeout, String pinned) {}
+  record Plan(CallKind kind, Deadline deadline, Duration attemptTimeout, String pinned,
+      boolean isBatchable) {}
 
   // A retry needs this much time, or a tenth of the call's. If the deadline ended it, an error that
   // is known would turn into an unknown outcome.
@@ -42,6 +45,7 @@ final class CallLoop<Q extends Message, R extends Message> {
   private Long firstLostMillis; // when the first attempt with an unknown outcome began
   private int agesSent;
   private boolean forwards; // there is only one address, or a follower has refused the call
+  private boolean metFollower;
 
   // Of the current attempt.
   private String endpoint;
@@ -94,7 +98,8 @@ final class CallLoop<Q extends Message, R extends Message> {
   private R send() {
     while (true) {
       try {
-        return attemptOn(channel).run();
+        Batcher batcher = batcher();
+        return batcher == null ? attemptOn(channel).run() : batcher.run(attemptOn(channel));
       } catch (KvorumException error) {
         if (!dropsAgeAfter(error)) {
           throw error;
@@ -112,7 +117,18 @@ final class CallLoop<Q extends Message, R extends Message> {
     return endpoint;
   }
 
-  Attempt<Q, R> attemptOn(ManagedChannel connected) {
+  /** Sends the request without waiting. See {@link Attempt#start}. */
+  CompletableFuture<R> startOn(ManagedChannel connected) {
+    Batcher batcher = batcher();
+    return batcher == null ? attemptOn(connected).start() : batcher.start(attemptOn(connected));
+  }
+
+  /** Returns null if this attempt needs an RPC of its own, as it does to be forwarded. */
+  private Batcher batcher() {
+    return plan.isBatchable() && !metFollower ? endpoints.batcherOf(endpoint) : null;
+  }
+
+  private Attempt<Q, R> attemptOn(ManagedChannel connected) {
     channel = connected;
     Q sent = request;
     if (carriesAge()) {
@@ -202,7 +218,8 @@ final class CallLoop<Q extends Message, R extends Message> {
         && (forwards || endpoints.isCandidate(leader))) {
       endpoints.followLeader(leader);
     }
-    forwards |= error.reason() == ErrorReason.NOT_CONTROLLER;
+    metFollower |= error.reason() == ErrorReason.NOT_CONTROLLER;
+    forwards |= metFollower;
     // A NAT may have forgotten a silent connection. Behind one name for all controllers, a new
     // connection may reach another of them.
     boolean wantsNewConnection = error.isFromController()

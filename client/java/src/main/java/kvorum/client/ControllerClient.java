@@ -214,7 +214,8 @@ public final class ControllerClient extends ControllerCalls {
         wait != null || kind == CallKind.WRITE || Messages.get(request, "wait_timeout") != null
             || (request instanceof ClaimPartitionsRequest claim && claim.hasProgress());
     Duration attemptTimeout = takesItsTime ? settings.timeout : ATTEMPT_TIMEOUT;
-    var plan = new CallLoop.Plan(kind, deadline, attemptTimeout, settings.pinned);
+    boolean isBatchable = !takesItsTime && settings.pinned.isEmpty() && Batcher.accepts(request);
+    var plan = new CallLoop.Plan(kind, deadline, attemptTimeout, settings.pinned, isBatchable);
     return new Prepared<>(
         request, plan, settings.pinned.isEmpty() ? wait : null, Times.after(Duration.ZERO));
   }
@@ -261,7 +262,8 @@ public final class ControllerClient extends ControllerCalls {
     Deadline waitEnd = call.start
         .offset(wait.getWaitTimeout().getSeconds(), TimeUnit.SECONDS)
         .offset(wait.getWaitTimeout().getNanos(), TimeUnit.NANOSECONDS);
-    var plan = new CallLoop.Plan(CallKind.REPEATABLE, call.plan.deadline(), settings.timeout, "");
+    var plan = new CallLoop.Plan(
+        CallKind.REPEATABLE, call.plan.deadline(), settings.timeout, "", /* isBatchable= */ false);
     while (header.getPropagation().getOutcome() == Propagation.Outcome.OUTCOME_LEADER_CHANGED) {
       if (wait.hasWaitTimeout()) {
         ask.setWaitTimeout(Times.toProto(Times.left(waitEnd)));

@@ -35,7 +35,9 @@ public final class Endpoints implements AutoCloseable {
   private final Map<String, Integer> nodes = new HashMap<>();
   private final Map<String, OutageLog> outages = new HashMap<>();
   private final Map<String, CompletableFuture<ManagedChannel>> connecting = new HashMap<>();
+  private final Map<String, Batcher> batchers = new HashMap<>();
   private final MemberFinder members;
+  private boolean batches = true;
   private boolean discoversMembers = true;
   private String leader = "";
   private int turn;
@@ -98,6 +100,12 @@ public final class Endpoints implements AutoCloseable {
     return this;
   }
 
+  /** Sends each later call as its own RPC, also while many calls overlap. */
+  public synchronized Endpoints withoutBatching() {
+    batches = false;
+    return this;
+  }
+
   public List<String> configured() {
     return configured;
   }
@@ -153,6 +161,14 @@ public final class Endpoints implements AutoCloseable {
       return connecting.computeIfAbsent(endpoint, unused -> CompletableFuture.supplyAsync(
           () -> connectInTurn(endpoint, Times.after(CONNECT_SLICE)), Threads.BLOCKING));
     }
+  }
+
+  /** Returns null if batching is off. */
+  synchronized Batcher batcherOf(String endpoint) {
+    if (batchers.size() >= 2 * MAX_COUNT) {
+      batchers.keySet().retainAll(configured);
+    }
+    return batches ? batchers.computeIfAbsent(endpoint, unused -> new Batcher()) : null;
   }
 
   private synchronized OutageLog outageOf(String endpoint) {

@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Objects;
 import kvorum.v1.Common.ItemStatus;
 import kvorum.v1.Error.ErrorReason;
+import kvorum.v1.Pipeline.PipelinedResult;
 
 /** The failure of a call. Programs should use its fields, because the message is for people. */
 public final class KvorumException extends RuntimeException {
@@ -90,6 +91,10 @@ public final class KvorumException extends RuntimeException {
     return isDenial() || code == Code.INVALID_ARGUMENT || code == Code.UNIMPLEMENTED;
   }
 
+  boolean isUnimplemented() {
+    return code == Code.UNIMPLEMENTED;
+  }
+
   boolean isTimeout() {
     return code == Code.DEADLINE_EXCEEDED;
   }
@@ -102,6 +107,11 @@ public final class KvorumException extends RuntimeException {
   /** Returns true if this stands for the regular end of a stream. */
   boolean isEndOfStream() {
     return code == Code.OK;
+  }
+
+  /** Returns a copy whose stack trace shows the caller, for an error from another thread. */
+  KvorumException withCurrentStack() {
+    return new KvorumException(code, info, retryDelay, description);
   }
 
   KvorumException asRetriable() {
@@ -147,6 +157,14 @@ public final class KvorumException extends RuntimeException {
     return new KvorumException(status.getCode(), info, delay, describe(status));
   }
 
+  /** Creates the error of a write on a pipeline. */
+  static KvorumException of(PipelinedResult.Failure failure) {
+    var trailers = new Metadata();
+    trailers.put(DETAILS, failure.getDetails().toByteArray());
+    Status status = Status.fromCodeValue(failure.getCode());
+    return of(status.withDescription(failure.getMessage()), trailers);
+  }
+
   /** Creates the error of one key of a read. */
   static KvorumException of(ItemStatus item) {
     ErrorInfo info = ownInfo(ErrorReason.UNKNOWN, "not_executed", "no").toBuilder()
@@ -164,6 +182,11 @@ public final class KvorumException extends RuntimeException {
 
   static KvorumException local(Code code, String message) {
     return local(code, ErrorReason.UNKNOWN, message);
+  }
+
+  /** Creates the error for a request that was sent, and whose outcome is unknown. */
+  static KvorumException unanswered(Code code, String message) {
+    return of(code.toStatus().withDescription(message), null);
   }
 
   static KvorumException closed() {
