@@ -172,11 +172,37 @@ struct RequestMeter {
   }
 };
 
+// Queues the renewal of a lease, unless it can take the place of an earlier one. Any thread.
+inline void EnqueueRenewal(NodeRunner& runner, Lane lane, QueuedRenewals::Call call) {
+  QueuedRenewals& queue = runner.queued_renewals();
+  const QueuedRenewals::Key key = QueuedRenewals::KeyOf(call);
+  const uint64_t owner = NodeRunner::KeyOf(call.context.owner());
+  const bool may_run_in_place = call.context.may_run_in_place;
+  if (!queue.Add(key, std::move(call))) {
+    return;
+  }
+  EventLoop::Turn turn = runner.ShareTurn(may_run_in_place);
+  runner.Call(
+      turn, lane, [&queue, key](const absl::Status& refusal) { queue.Take(key).done(refusal); },
+      [&queue, key](Node& node, Now now, const auto& /*refuse*/) {
+        QueuedRenewals::Call newest = queue.Take(key);
+        node.requests().HandleCommand(now, std::move(newest.command), newest.context,
+                                      std::move(newest.done));
+      },
+      owner);
+}
+
 // Queues an admitted request for the node loop. `done` is called once with the reply, on that loop,
 // or inside this call if the request is refused. Any thread.
 template <typename Kind, typename Done>
 void Enqueue(NodeRunner& runner, const Kind& kind, Lane lane, const RequestMeter& meter,
              typename Kind::Request request, RequestContext context, Done done) {
+  if constexpr (std::is_same_v<typename Kind::Request, controller::Command>) {
+    if (std::holds_alternative<v1::ClaimPartitionsRequest>(request)) {
+      EnqueueRenewal(runner, lane, {std::move(request), std::move(context), std::move(done)});
+      return;
+    }
+  }
   // The time in the queue is measured for one request in 16.
   thread_local uint32_t calls = 0;
   const TimePoint queued = calls++ % 16 == 0 ? meter.begin : TimePoint();

@@ -14,6 +14,7 @@
 #include "server/publish/update_publisher.h"
 #include "server/runtime/event_loop.h"
 #include "server/runtime/publish_runner.h"
+#include "server/runtime/queued_renewals.h"
 #include "server/runtime/request_budgets.h"
 #include "storage/storage.h"
 
@@ -114,6 +115,7 @@ class NodeRunner : public PeerResponses,
   // Lists the shared resources of this controller for its metrics.
   BudgetRegistry& budgets() { return budgets_; }
   Budget& requests(RequestPool pool) { return requests_[pool]; }
+  QueuedRenewals& queued_renewals() { return queued_renewals_; }
 
   // Subscriptions live there.
   PublishRunner& publisher() { return *publisher_; }
@@ -150,6 +152,7 @@ class NodeRunner : public PeerResponses,
 
   BudgetRegistry budgets_;
   RequestBudgets requests_;
+  QueuedRenewals queued_renewals_;
   std::unique_ptr<PublishRunner> publisher_;
   CommitListener* listener_ = nullptr;
   std::unique_ptr<CommitFeed> shared_feed_;         // null without a listener
