@@ -63,6 +63,7 @@ class StreamCursor {
   void ForbidResume() { filter_changed_ = true; }
   // See SubscribeRequest.skip_empty_commits. REQUIRES: Fill has not been called.
   void SkipEmptyCommits() { skips_empty_ = true; }
+  const SubscriptionFilter* filter() const { return filter_.get(); }
   uint64_t filter_id() const { return SubscriptionFilter::IdOf(filter_.get()); }
 
   void OnLogRead(const std::vector<CommittedUpdate>& updates);

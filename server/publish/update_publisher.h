@@ -96,6 +96,8 @@ class UpdatePublisher {
   bool Authorize(TimePoint now, Subscription& subscription, const MetadataImage& image);
   // Returns false until it is known whether the caller had its permissions at the resume position.
   bool MayResume(Subscription& subscription);
+  // Ends the stream of an ephemeral node that is not registered, and then returns false.
+  bool HasItsNode(TimePoint now, Subscription& subscription);
 
   // Each returns true if the memory is available, and otherwise queues the stream.
   bool MayBuffer(TimePoint now, Subscription& subscription);

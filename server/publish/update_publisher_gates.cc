@@ -1,9 +1,11 @@
 // The two conditions that a stream must meet before UpdatePublisher builds its next message:
 // current permissions, and memory for the message.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "server/base/errors.h"
@@ -35,7 +37,7 @@ std::shared_ptr<const MetadataImage> UpdatePublisher::ImageForChecks() const {
 bool UpdatePublisher::MayGoOn(TimePoint now, Subscription& subscription) {
   StreamAccess* access = subscription.access();
   if (access == nullptr || subscription.end().has_value()) {
-    return true;
+    return subscription.end().has_value() || HasItsNode(now, subscription);
   }
   KVORUM_MUTANT(CommitOvertakesRights,
                 if (access->was_checked() && !state_.is_between_commits()) return true);
@@ -54,7 +56,28 @@ bool UpdatePublisher::MayGoOn(TimePoint now, Subscription& subscription) {
       return false;
     }
   }
-  return subscription.end().has_value() || MayResume(subscription);
+  return subscription.end().has_value() ||
+         (HasItsNode(now, subscription) && MayResume(subscription));
+}
+
+bool UpdatePublisher::HasItsNode(TimePoint now, Subscription& subscription) {
+  const SubscriptionFilter* filter = subscription.cursor().filter();
+  const std::shared_ptr<const MetadataImage> image =
+      filter != nullptr && filter->is_of_node() ? ImageForChecks() : nullptr;
+  if (image == nullptr) {
+    return true;
+  }
+  const Broker* node = image->brokers().Find(*filter->host());
+  if (node != nullptr && std::ranges::any_of(node->topics, [filter](const std::string& topic) {
+        return filter->topic_names().Contains(topic);
+      })) {
+    return true;
+  }
+  // Libraries retry after this error, which a controller that is behind needs. A denial is final.
+  EndWithError(now, subscription,
+               MakeError(ErrorReason::BROKER_ID_NOT_REGISTERED,
+                         "filter.hosted_by_node names no registered node of these topics"));
+  return false;
 }
 
 bool UpdatePublisher::Authorize(TimePoint now, Subscription& subscription,
