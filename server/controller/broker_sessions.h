@@ -88,11 +88,7 @@ class BrokerSessions : public BrokerLiveness {
   std::map<BrokerId, std::string> Refusals() const override { return refusals_.Reasons(now_); }
 
   NodeReports& node_reports() { return node_reports_; }
-  NodeReports Nodes() const override {
-    NodeReports current = node_reports_;
-    current.Advance(now_);
-    return current;
-  }
+  NodeReports Nodes() const override { return node_reports_; }
   DeclineBackoffs& declines() { return declines_; }
   DeclinedPartitions Declined(const Uuid& topic_id) const override {
     return declines_.Of(topic_id);

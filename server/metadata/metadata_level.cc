@@ -79,6 +79,10 @@ int32_t LevelOfConfig(const v1::ConfigRecord& config) {
       config.name() == kLevellingDelay) {
     return kServicesLevel;
   }
+  if (config.resource_type() == v1::CONFIG_RESOURCE_TYPE_TOPIC &&
+      config.name() == kParkedPartitions) {
+    return kParkingLevel;
+  }
   return config.has_secret() ? kSecretsLevel : kSettingsLevel;
 }
 

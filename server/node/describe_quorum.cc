@@ -61,13 +61,15 @@ void AddWhatPeersSaid(const KnownPeers& peers, TimePoint now, v1::ReplicaStatus&
   }
 }
 
-void AddDeclinedPartitions(const TopicsImage& topics, const BrokerLiveness& liveness,
+void AddDeclinedPartitions(const MetadataImage& image, const BrokerLiveness& liveness,
                            v1::DataPlaneStatus& status) {
   constexpr ptrdiff_t kMaxListed = 10;
+  const TopicsImage& topics = image.topics();
   for (const auto& [id, nothing] : topics.exclusive) {
     for (const auto& [broker, partitions] : liveness.Declined(id)) {
       v1::DataPlaneStatus::DeclinedPartitions& declined = *status.add_declined_partitions();
       declined.set_broker_id(broker.value());
+      declined.set_node_name(NameOfNode(image, broker));
       declined.set_topic(*topics.Find(id)->name);
       declined.mutable_partition_indexes()->Assign(
           partitions.begin(),
@@ -105,6 +107,15 @@ void AddRivals(const raft::RaftDescription& raft, TimePoint now,
   }
 }
 
+// Counts the partitions with `trait`, except those of exclusive topics, which have no replicas.
+int64_t CountReplicated(const TopicsImage& topics, PartitionTrait trait) {
+  int64_t count = topics.count(trait);
+  for (const auto& [id, nothing] : topics.exclusive) {
+    count -= topics.Find(id)->count(trait);
+  }
+  return count;
+}
+
 }  // namespace
 
 v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLiveness& liveness,
@@ -138,12 +149,12 @@ v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLi
     refused.set_reason(reason);
   }
   const TopicsImage& topics = image.topics();
-  AddDeclinedPartitions(topics, liveness, status);
-  liveness.Nodes().AddProblems(image, status);
+  AddDeclinedPartitions(image, liveness, status);
   status.set_partition_count(static_cast<int64_t>(topics.partition_count));
   status.set_offline_partition_count(topics.count(PartitionTrait::kLeaderless));
-  status.set_under_replicated_partition_count(topics.count(PartitionTrait::kUnderReplicated));
-  status.set_under_min_isr_partition_count(topics.count(PartitionTrait::kUnderMinIsr));
+  status.set_under_replicated_partition_count(
+      CountReplicated(topics, PartitionTrait::kUnderReplicated));
+  status.set_under_min_isr_partition_count(CountReplicated(topics, PartitionTrait::kUnderMinIsr));
   status.set_unfencing_disabled(AreBrokersHeldBack(image.configs()));
   status.set_kafka_listener_delay_ms(liveness.ListenerOverload() / std::chrono::milliseconds(1));
   status.set_lacks_kafka_history(image.kafka().is_enabled() &&

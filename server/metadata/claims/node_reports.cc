@@ -6,20 +6,16 @@
 
 #include "server/metadata/claims/hand_over.h"
 #include "server/metadata/claims/leases.h"
+#include "server/metadata/claims/parking.h"
 
 namespace kvorum {
 namespace {
 
 using v1::PartitionOwner;
 
-std::string NameOfNode(const MetadataImage& image, BrokerId id) {
-  const Broker* broker = image.brokers().Find(id);
-  return broker == nullptr || broker->name.empty() ? fmt::format("broker {}", id) : broker->name;
-}
-
 // Adds the partitions that the node leads without a claim.
 void AddUnclaimed(const MetadataImage& image, const v1::ClaimPartitionsRequest& request,
-                  const NodeReport::Unserved& reason, NodeReport& report) {
+                  PartitionOwner::State reason, NodeReport& report) {
   const BrokerId id(request.broker_id());
   image.topics().VisitHostedBy(
       id, {}, [&](const Topic& topic, int32_t index, const Partition& partition) {
@@ -32,15 +28,14 @@ void AddUnclaimed(const MetadataImage& image, const v1::ClaimPartitionsRequest& 
       });
 }
 
-NodeReport MakeNodeReport(TimePoint now, const MetadataImage& image,
-                          const v1::ClaimPartitionsRequest& request,
+NodeReport MakeNodeReport(const MetadataImage& image, const v1::ClaimPartitionsRequest& request,
                           const v1::ClaimPartitionsResponse& response) {
   const v1::NodeProgress& progress = request.progress();
   NodeReport report{.is_blocked = progress.is_blocked()};
   const auto add = [&](int64_t token, PartitionOwner::State state) {
     const Claim* claim = image.claims().Find(BrokerEpoch(request.broker_epoch()), token);
     if (claim != nullptr && request.has_progress()) {
-      report.unserved[{claim->topic_id, claim->partition}] = {state, now};
+      report.unserved[{claim->topic_id, claim->partition}] = state;
     }
     return claim != nullptr;
   };
@@ -59,36 +54,50 @@ NodeReport MakeNodeReport(TimePoint now, const MetadataImage& image,
     }
   }
   if (request.held_tokens_size() + response.granted_size() >= kMaxClaimsPerLease) {
-    AddUnclaimed(image, request, {PartitionOwner::STATE_OVER_LIMIT, now}, report);
+    AddUnclaimed(image, request, PartitionOwner::STATE_OVER_LIMIT, report);
   } else if (response.is_waiting()) {
-    AddUnclaimed(image, request, {PartitionOwner::STATE_WAITING, now}, report);
+    AddUnclaimed(image, request, PartitionOwner::STATE_WAITING, report);
   }
   return report;
 }
 
 }  // namespace
 
-PartitionOwner::State NodeReport::StateOf(const PartitionKey& partition) const {
-  const auto found = unserved.find(partition);
-  return found == unserved.end() ? PartitionOwner::STATE_OPEN : found->second.state;
+std::string NameOfNode(const MetadataImage& image, BrokerId id) {
+  const Broker* broker = image.brokers().Find(id);
+  return broker == nullptr || broker->name.empty() ? fmt::format("broker {}", id) : broker->name;
 }
 
-bool NodeReports::Note(TimePoint now, const MetadataImage& image,
-                       const v1::ClaimPartitionsRequest& request,
+PartitionOwner::State NodeReport::StateOf(const PartitionKey& partition) const {
+  const auto found = unserved.find(partition);
+  return found == unserved.end() ? PartitionOwner::STATE_OPEN : found->second;
+}
+
+bool NodeReports::Note(const MetadataImage& image, const v1::ClaimPartitionsRequest& request,
                        const v1::ClaimPartitionsResponse& response) {
   const BrokerEpoch lease(request.broker_epoch());
   const NodeReport first;
   const NodeReport& before = by_lease_.Contains(lease) ? *Find(lease) : first;
-  NodeReport report = MakeNodeReport(now, image, request, response);
-  for (auto& [key, unserved] : report.unserved) {
-    if (const auto earlier = before.unserved.find(key); earlier != before.unserved.end()) {
-      unserved.since = earlier->second.since;
-    }
-  }
+  NodeReport report = MakeNodeReport(image, request, response);
   const bool has_changed =
       report.is_blocked != before.is_blocked || report.stalled_tokens != before.stalled_tokens;
   by_lease_.Insert(lease, std::make_shared<const NodeReport>(std::move(report)));
   return has_changed;
+}
+
+void NodeReports::SetHeldBack(const Uuid& topic_id, HeldBackPartitions partitions) {
+  if (partitions.empty()) {
+    held_back_.Erase(topic_id);
+  } else {
+    held_back_.Insert(topic_id, std::make_shared<const HeldBackPartitions>(std::move(partitions)));
+  }
+}
+
+PartitionOwner::State NodeReports::StateWithoutNode(const PartitionKey& partition) const {
+  const auto* held_back = held_back_.Find(partition.topic_id);
+  return held_back != nullptr && (*held_back)->contains(partition.index)
+             ? (*held_back)->at(partition.index)
+             : PartitionOwner::STATE_UNASSIGNED;
 }
 
 const NodeReport* NodeReports::Find(BrokerEpoch lease) const {
@@ -114,8 +123,10 @@ PartitionOwner NodeReports::DescribeOwner(const MetadataImage& image, const Topi
     const bool is_full =
         report != nullptr && report->StateOf({topic.id, index}) == PartitionOwner::STATE_OVER_LIMIT;
     owner.set_state(is_full ? PartitionOwner::STATE_OVER_LIMIT : PartitionOwner::STATE_WAITING);
+  } else if (ParkedByOperator(image, topic).contains(index)) {
+    owner.set_state(PartitionOwner::STATE_PARKED);
   } else {
-    owner.set_state(PartitionOwner::STATE_UNASSIGNED);
+    owner.set_state(StateWithoutNode({topic.id, index}));
   }
   owner.set_broker_id(id.value());
   owner.set_name(id == kNoLeader ? "" : NameOfNode(image, id));
@@ -123,38 +134,6 @@ PartitionOwner NodeReports::DescribeOwner(const MetadataImage& image, const Topi
     owner.set_next_name(NameOfNode(image, next));
   }
   return owner;
-}
-
-void NodeReports::AddProblems(const MetadataImage& image, v1::DataPlaneStatus& status) const {
-  constexpr int kMaxListed = 10;
-  for (const auto& [epoch, lease] : image.claims().leases) {
-    const BrokerId id(lease->broker_id());
-    const std::chrono::milliseconds duration(lease->duration_ms());
-    if (duration > max_lease_) {
-      status.add_long_lease_brokers(id.value());
-    }
-    const NodeReport* report = Find(epoch);
-    if (report == nullptr || FindHolder(image, *lease) == nullptr) {
-      continue;
-    }
-    for (const auto& [key, unserved] : report->unserved) {
-      const Topic* topic = image.topics().Find(key.topic_id);
-      const bool is_due =
-          now_ - unserved.since > duration || unserved.state == PartitionOwner::STATE_OVER_LIMIT;
-      if (!is_due || topic == nullptr || topic->partitions.Find(key.index).value().leader != id) {
-        continue;
-      }
-      status.set_unserved_partition_count(status.unserved_partition_count() + 1);
-      if (status.unserved_partitions_size() < kMaxListed) {
-        v1::DataPlaneStatus::UnservedPartition& listed = *status.add_unserved_partitions();
-        listed.set_topic(*topic->name);
-        listed.set_partition_index(key.index);
-        listed.set_node_name(NameOfNode(image, id));
-        listed.set_state(unserved.state);
-        listed.set_duration_ms((now_ - unserved.since) / std::chrono::milliseconds(1));
-      }
-    }
-  }
 }
 
 }  // namespace kvorum

@@ -3,6 +3,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <string>
 
 #include "kvorum/v1/broker.pb.h"
 #include "kvorum/v1/quorum.pb.h"
@@ -12,17 +13,18 @@
 
 namespace kvorum {
 
+// The partitions of one topic that the failure rules keep without a node, as parked or suspect.
+using HeldBackPartitions = std::map<int32_t, v1::PartitionOwner::State>;
+
+// Returns the name that operators see for a node, which is "broker ID" if it has none.
+std::string NameOfNode(const MetadataImage& image, BrokerId id);
+
 // The state of one node at its last renewal. See NodeProgress.
 struct NodeReport {
-  struct Unserved {
-    v1::PartitionOwner::State state = v1::PartitionOwner::STATE_UNSPECIFIED;
-    TimePoint since{};  // in any such state
-  };
-
   // Returns STATE_OPEN if the partition is not listed as unserved.
   v1::PartitionOwner::State StateOf(const PartitionKey& partition) const;
 
-  std::map<PartitionKey, Unserved> unserved;
+  std::map<PartitionKey, v1::PartitionOwner::State> unserved;
   std::set<int64_t> stalled_tokens;
   bool is_blocked = false;
 };
@@ -31,27 +33,24 @@ struct NodeReport {
 // read it.
 class NodeReports {
  public:
-  explicit NodeReports(Duration max_lease = Duration::max()) : max_lease_(max_lease) {}
-
   // Stores the report of an accepted call. `image` includes the call's records. Returns true if the
   // report can change the assignment.
-  bool Note(TimePoint now, const MetadataImage& image, const v1::ClaimPartitionsRequest& request,
+  bool Note(const MetadataImage& image, const v1::ClaimPartitionsRequest& request,
             const v1::ClaimPartitionsResponse& response);
   void Forget(BrokerEpoch lease) { by_lease_.Erase(lease); }
-  // Sets the time at which durations end.
-  void Advance(TimePoint now) { now_ = now; }
+  void SetHeldBack(const Uuid& topic_id, HeldBackPartitions partitions);
 
   // Returns null if the lease has not been renewed at this leader.
   const NodeReport* Find(BrokerEpoch lease) const;
   v1::PartitionOwner DescribeOwner(const MetadataImage& image, const Topic& topic,
                                    int32_t index) const;
-  // Adds the unserved partitions and the leases that exceed the limit.
-  void AddProblems(const MetadataImage& image, v1::DataPlaneStatus& status) const;
+  // Returns STATE_PARKED or STATE_SUSPECT if the failure rules hold the partition back, and
+  // otherwise STATE_UNASSIGNED.
+  v1::PartitionOwner::State StateWithoutNode(const PartitionKey& partition) const;
 
  private:
-  Duration max_lease_;
-  TimePoint now_{};
   PersistentMap<BrokerEpoch, std::shared_ptr<const NodeReport>> by_lease_;
+  PersistentMap<Uuid, std::shared_ptr<const HeldBackPartitions>> held_back_;
 };
 
 }  // namespace kvorum

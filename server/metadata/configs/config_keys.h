@@ -20,8 +20,9 @@ inline constexpr char kMinInsyncReplicas[] = "min.insync.replicas";
 // Of a broker, and of all that have none of their own: whether it may serve. Not Kafka's.
 inline constexpr char kUnfenceEnable[] = "broker.unfence.enable";
 
-// Delays the levelling of an exclusive topic. A Kafka cluster does not have this key.
+// The keys of exclusive topics, which a Kafka cluster does not have.
 inline constexpr char kLevellingDelay[] = "levelling.delay.ms";
+inline constexpr char kParkedPartitions[] = "parked.partitions";
 
 inline constexpr size_t kMaxConfigValueBytes = 32'767;  // Kafka's: a signed 16-bit length
 inline constexpr size_t kMaxSecretNameBytes = 512;

@@ -28,6 +28,15 @@ constexpr ConfigListForm kThrottledReplicas = {
     },
     "partition:broker pairs, or * alone"};
 
+// Leading zeros are refused, so that subtracting a number removes it.
+constexpr ConfigListForm kPartitionIndexes = {
+    [](const std::vector<std::string_view>& items) {
+      return std::ranges::all_of(items, [](std::string_view item) {
+        return IsNumber(item) && item.size() <= 4 && (item == "0" || !item.starts_with('0'));
+      });
+    },
+    "partition numbers from 0 to 9999, separated by commas"};
+
 constexpr auto kTopicKeys = std::to_array<ConfigKeyInfo>({
     ConfigKeyInfo{.name = "cleanup.policy",
                   .type = v1::CONFIG_TYPE_LIST,
@@ -264,6 +273,10 @@ constexpr auto kInternalTopicKeys = std::to_array<ConfigKeyInfo>({
                   .max = 3'600'000,
                   .documentation = "how long the nodes of an exclusive topic must be unchanged "
                                    "before partitions move to even them out"},
+    ConfigKeyInfo{.name = kParkedPartitions,
+                  .type = v1::CONFIG_TYPE_LIST,
+                  .form = &kPartitionIndexes,
+                  .documentation = "the partitions of an exclusive topic that no node may serve"},
 });
 
 }  // namespace
