@@ -56,6 +56,7 @@ v1::BrokerInfo ToInfo(const Broker& broker, const QueryContext& context) {
   info.set_replica_count(load.replicas);
   info.set_in_sync_count(load.in_sync);
   info.set_leader_count(load.leaders);
+  info.set_claim_count(static_cast<int32_t>(context.image.claims().OfLease(broker.epoch).size()));
   info.set_applied_offset(-1);
   info.set_last_heartbeat_age_ms(-1);
   if (const BrokerLiveness* liveness = context.liveness) {
@@ -97,6 +98,13 @@ absl::StatusOr<CommandResult<v1::DrainBrokerResponse>> Execute(
   result.response.set_moved_leader_count(moved);
   result.response.set_remaining_leader_count(context.image.topics().LoadOf(broker->id).leaders -
                                              moved);
+  if (context.image.features().metadata_level() >= kServicesLevel) {
+    // ExclusiveTopics starts these moves in its next turn, because it knows which nodes are fit.
+    std::erase_if(result.records, [&context](const v1::MetadataRecord& record) {
+      const std::optional<Uuid> id = Uuid::FromBytes(record.partition_change().topic_id());
+      return id.has_value() && context.image.topics().exclusive.Contains(*id);
+    });
+  }
   result.is_atomic = false;
   return result;
 }

@@ -5,9 +5,12 @@
 #include <vector>
 
 #include "server/metadata/claims/node_reports.h"
+#include "server/metadata/claims/owner_move.h"
 #include "server/metadata/topics/partition_change.h"
 
 namespace kvorum {
+
+class FailureRules;
 
 // The partitions of one topic that each broker has recently failed to open.
 using DeclinedPartitions = std::map<BrokerId, std::set<int32_t>>;
@@ -16,12 +19,26 @@ using DeclinedPartitions = std::map<BrokerId, std::set<int32_t>>;
 struct AssignmentHints {
   DeclinedPartitions declined;
   NodeReports reports = NodeReports();
-  bool delays_levelling = false;  // only partitions that cannot stay are moved
+  bool delays_levelling = false;   // only partitions that cannot stay are moved
+  bool awaits_more_nodes = false;  // a topic that has no owners waits while nodes are starting
+  const FailureRules* failures = nullptr;  // if it is null, no node has ever failed
+  TimePoint now{};
+  std::map<int32_t, BrokerId> chosen = {};  // the partitions that an operator has moved, and where
+  std::set<BrokerId> recalled = {};  // these nodes keep their claims, because they have not crashed
+  std::set<BrokerId> expired = {};   // the nodes whose leases have just expired
+};
+
+struct Assignment {
+  std::vector<v1::MetadataRecord> records;  // they fit into one batch
+  std::vector<OwnerMove> moves;
+  HeldBackPartitions held_back;
+  TimePoint valid_until = kNever;  // when a probation, a parking or the wait for nodes ends
+  bool awaits_openings = false;    // a node gets its first partition once another has two open
 };
 
 // Returns the changes that spread an exclusive topic evenly over the nodes that serve it, with as
-// few moves as possible (metadata rules X3, X6 and X7). They fit into one batch.
-std::vector<v1::MetadataRecord> AssignOwners(const Topic& topic, const ActiveBrokers& active,
-                                             const AssignmentHints& hints = {});
+// few moves as possible (metadata rules X3, X6, X7 and X9 to X12).
+Assignment AssignOwners(const Topic& topic, const ActiveBrokers& active,
+                        const AssignmentHints& hints = {});
 
 }  // namespace kvorum

@@ -194,7 +194,8 @@ std::vector<v1::MetadataRecord> MoveLeadersAway(const MetadataImage& image, Brok
   };
   image.topics().VisitHostedBy(draining, PartitionKey(), visit);
   for (const auto& [id, nothing] : image.topics().exclusive) {
-    for (v1::MetadataRecord& record : AssignOwners(*image.topics().Find(id), active)) {
+    Assignment assignment = AssignOwners(*image.topics().Find(id), active);
+    for (v1::MetadataRecord& record : assignment.records) {
       const int32_t index = record.partition_change().partition_index();
       if (image.topics().Find(id)->partitions.Find(index)->leader == draining) {
         records.push_back(std::move(record));

@@ -13,6 +13,7 @@
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/metadata/claims/ephemeral_nodes.h"
+#include "server/metadata/claims/manual_move.h"
 #include "server/metadata/item_status.h"
 #include "server/metadata/policies/policy_check.h"
 #include "server/metadata/record_codec.h"
@@ -170,19 +171,16 @@ std::set<PartitionKey> RepeatedPartitions(const TopicsImage& topics,
 
 absl::StatusOr<v1::PartitionInfo> ReassignOne(const ReassignmentItem& item,
                                               const NamedPartition& named, Reassignments& request) {
-  if (named.topic.is_exclusive) {
-    return RefusePartition(
-        ErrorReason::INVALID_REPLICA_ASSIGNMENT, named,
-        "the controller assigns the partitions of an exclusive topic; drain a broker to move them");
-  }
   if (request.repeated.contains(named.key)) {
     return RefusePartition(ErrorReason::INVALID_REQUEST, named,
                            "it is named more than once in the request; name it once");
   }
-  KVORUM_ASSIGN_OR_RETURN(const PartitionTarget target, item.cancel()
-                                                            ? PlanCancel(item, named, request)
-                                                            : PlanMove(item, named, request));
-  if (!item.cancel()) {
+  const bool is_exclusive = named.topic.is_exclusive;
+  KVORUM_ASSIGN_OR_RETURN(const PartitionTarget target,
+                          is_exclusive    ? PlanManualMove(request.image, item, named)
+                          : item.cancel() ? PlanCancel(item, named, request)
+                                          : PlanMove(item, named, request));
+  if (!item.cancel() && !is_exclusive) {
     KVORUM_RETURN_IF_ERROR(request.policies.Reassign(named.topic, named.partition,
                                                      static_cast<size_t>(item.replicas_size())));
   }

@@ -1,0 +1,118 @@
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "server/metadata/claims/assignment.h"
+#include "server/metadata/claims/failure_rules.h"
+
+namespace kvorum {
+
+// Plans the owners of one topic. Lives for one call of AssignOwners.
+class OwnerPlanner {
+ public:
+  OwnerPlanner(const Topic& topic, const ActiveBrokers& active, const AssignmentHints& hints);
+
+  Assignment Plan() &&;
+
+ private:
+  // Only the nodes of the first rank that has any members get new partitions.
+  enum class Rank : uint8_t {
+    kWorking,
+    kOnProbation,
+    kDrained,
+    kBlocked,
+    kLate,
+    kLateAndDrained,
+    kUnavailable
+  };
+
+  // What is lost if a partition's planned owner changes, in ascending order.
+  enum class MoveCost : uint8_t { kUnassigned, kUnclaimed, kOpening, kOpen, kHandingOver };
+
+  // One registered node that serves the topic, and the partitions that it is planned to own.
+  struct Share {
+    BrokerId id;
+    const v1::LeaseRecord* lease = nullptr;
+    const NodeReport* report = nullptr;
+    const NodeHistory* history = nullptr;
+    const std::set<int32_t>* declined = nullptr;
+    Rank rank = Rank::kWorking;
+    bool is_leaving = false;  // it must give its partitions up
+    bool takes = false;       // it can get new partitions
+    bool is_reserve = false;  // it gets those that the takers have no capacity for
+    int32_t count = 0;
+    int32_t count_elsewhere = 0;  // in other topics
+    int32_t broken_count = 0;
+    // Indexes are negated, because a node opens and prepares its highest partitions last.
+    std::set<std::pair<MoveCost, int32_t>> movable = {};
+    // Its open partitions by their crashes, which it could give to a node that serves nothing.
+    std::vector<std::pair<int, int32_t>> offers = {};
+    std::vector<size_t> trial_sizes = {};  // of the suspects that it is trying
+
+    bool HasDeclined(int32_t index) const {
+      return declined != nullptr && declined->contains(index);
+    }
+    bool is_replaced() const { return history != nullptr && history->is_replaced; }
+    bool is_failing() const { return history != nullptr && history->is_failing(); }
+  };
+
+  struct SmallerShare {
+    bool operator()(const Share* a, const Share* b) const {
+      return std::tie(a->count, a->count_elsewhere, a->id) <
+             std::tie(b->count, b->count_elsewhere, b->id);
+    }
+  };
+  using Shares = std::set<Share*, SmallerShare>;
+
+  // --- nodes, levelling and the result: assignment.cc ---
+  void FindNodes();
+  Share MakeShare(const Broker& broker, const v1::LeaseRecord& lease);
+  bool IsDrained(BrokerId id) const;
+  Share* FindShare(BrokerId id);
+  const Broker* FindClaimant(const Claim* claim) const;
+  bool IsLedByClaimant(int32_t index, const Partition& partition) const;
+  bool KeepInPlace(int32_t index, const Partition& partition);
+  bool MayReceive(const Share& target, int32_t index, const Share* staying_owner) const;
+  void Add(int32_t index, Share& share, std::optional<MoveCost> cost);
+  void ChangeCount(Share& share, int32_t index, int32_t difference);
+  void PlaceOrphan(int32_t index);
+  void LeaveWithClaimant(int32_t index);
+  bool LevelOnce();
+  int32_t TakeCheapest(Share& from, BrokerId to);
+  MoveCause CauseOfLeaving(int32_t index, BrokerId from);
+  PartitionTarget StateFor(BrokerId owner, int32_t index, const Partition& partition) const;
+  void AddRecords();
+
+  // --- suspects and new nodes: trials.cc ---
+  // Returns true if `end` is still to come, and then limits the validity of the plan to it.
+  bool IsBefore(TimePoint end);
+  bool MustWaitForNodes();
+  bool IsSuspect(int32_t index) const;
+  bool IsBroken(int32_t index) const;
+  bool IsChosenFor(int32_t index, BrokerId node) const;
+  void PlanTrials(std::vector<int32_t> suspects);
+  std::vector<Share*> FindTriers(const std::vector<PartitionKey>& all_suspects);
+  void GiveFirstPartitions();
+  Share* FindGiver();
+
+  const Topic& topic_;
+  const ActiveBrokers& active_;
+  const MetadataImage& image_;
+  const AssignmentHints& hints_;
+  const std::set<int32_t> parked_;  // by an operator
+  std::vector<BrokerId> owners_;    // by partition
+  std::map<int32_t, MoveCause> causes_;
+  std::map<BrokerId, Share> shares_;
+  Shares takers_;
+  Shares reserves_;
+  // The moves whose target is not ready, by their target and their owner.
+  std::map<std::pair<BrokerId, BrokerId>, std::vector<int32_t>> cancellable_;
+  Assignment result_;
+};
+
+}  // namespace kvorum
