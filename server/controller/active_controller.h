@@ -72,6 +72,9 @@ class ActiveController {
   void SetFenceObserver(BrokerSupervisor::FenceObserver tell) {
     brokers_.SetFenceObserver(std::move(tell));
   }
+  void SetServiceObserver(ExclusiveTopics::Observer tell) {
+    exclusive_.SetObserver(std::move(tell));
+  }
 
   // --- requests. REQUIRES: is_active() ---
   // Handles a call that a broker keeps open. `done` runs when either side has ended the call.
@@ -120,6 +123,10 @@ class ActiveController {
 
   // Returns the brokers' soft state for queries, or null on a standby.
   const BrokerLiveness* liveness() const { return is_active() ? &brokers_.sessions() : nullptr; }
+  // Adds the exclusive topics and their problems to `status`. REQUIRES: is_active().
+  void DescribeServices(Now now, const MetadataImage& image, v1::DataPlaneStatus& status) const {
+    exclusive_.Describe(now.now, image, status);
+  }
   const ImagePtr& latest() const { return plan_.latest(); }  // null on standbys
   BalanceDriver& balance() { return *balance_; }
   const BalanceDriver& balance() const { return *balance_; }

@@ -1,22 +1,48 @@
 #include "server/controller/exclusive_topics.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "server/base/mutants.h"
+#include "server/controller/service_monitor.h"
 #include "server/metadata/brokers/broker_fencing.h"
+#include "server/metadata/claims/failure_rules.h"
 #include "server/metadata/claims/hand_over.h"
 #include "server/metadata/claims/leases.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/restored_image.h"
 
 namespace kvorum::controller {
+namespace {
+
+bool AffectsAssignment(std::string_view config) {
+  return config == kLevellingDelay || config == kParkedPartitions;
+}
+
+}  // namespace
+
+ExclusiveTopics::ExclusiveTopics(Plan& plan, DeclineBackoffs& declines, NodeReports& reports,
+                                 uint64_t generation, Duration max_lease)
+    : plan_(plan),
+      declines_(declines),
+      reports_(reports),
+      generation_(generation),
+      max_lease_(max_lease) {}
+
+ExclusiveTopics::~ExclusiveTopics() = default;
 
 void ExclusiveTopics::Start(TimePoint now) {
   started_ = next_assignment_ = now;
   expiries_ = {};
+  late_ = {};
+  reassignments_ = {};
+  memories_.clear();
   delays_ = {};
   written_ends_.clear();
-  reports_ = NodeReports(max_lease_);
+  reports_ = NodeReports();
+  failures_ = std::make_unique<FailureRules>();
+  monitor_ = std::make_unique<ServiceMonitor>(*failures_, reports_, max_lease_,
+                                              [this](const std::string& line) { observer_(line); });
   for (const auto& [id, broker] : image().brokers().brokers) {
     if (broker->is_ephemeral) {
       departed_.insert(id);
@@ -24,14 +50,19 @@ void ExclusiveTopics::Start(TimePoint now) {
   }
   for (const auto& [id, lease] : image().claims().leases) {
     Renew(now, *lease);
+    failures_->Adopt(now, image(), *lease);
+    if (lease->generation() != generation_) {
+      failures_->Excuse(id);
+    }
     KVORUM_MUTANT(LeaseNotRestarted, expiries_.Set(id, now));
   }
   MarkAllTopics();
 }
 
 void ExclusiveTopics::Renew(TimePoint now, const v1::LeaseRecord& lease) {
-  expiries_.Set(BrokerEpoch(lease.broker_epoch()),
-                now + std::chrono::milliseconds(lease.duration_ms()));
+  const Duration duration = std::chrono::milliseconds(lease.duration_ms());
+  expiries_.Set(BrokerEpoch(lease.broker_epoch()), now + duration);
+  late_.Set(BrokerEpoch(lease.broker_epoch()), now + duration / 2);
 }
 
 void ExclusiveTopics::MarkTopic(std::string_view name) {
@@ -56,7 +87,11 @@ void ExclusiveTopics::MarkAllTopics() {
 
 void ExclusiveTopics::NoteDeclines(TimePoint now, const v1::ClaimPartitionsRequest& request) {
   const BrokerId node(request.broker_id());
+  declined_.clear();
   const auto decline = [&](const PartitionKey& partition) {
+    if (image().topics().Find(partition.topic_id) != nullptr) {
+      declined_.push_back(partition);
+    }
     declines_.Note(now, node, partition);
     marked_.insert(partition.topic_id);
   };
@@ -82,27 +117,41 @@ void ExclusiveTopics::BeforeAppend(TimePoint now, const std::vector<v1::Metadata
     if (record.has_lease()) {
       Renew(now, record.lease());
       MarkTopicsOf(record.lease());
-      if (const auto* before =
-              image().claims().FindLease(BrokerEpoch(record.lease().broker_epoch()))) {
+      const BrokerEpoch epoch(record.lease().broker_epoch());
+      if (const v1::LeaseRecord* before = image().claims().FindLease(epoch)) {
         MarkTopicsOf(*before);
+      } else {
+        arrived_.push_back(epoch);
       }
     } else if (record.has_remove_lease()) {
-      OnLeaseEnding(BrokerEpoch(record.remove_lease().broker_epoch()));
+      OnLeaseEnding(now, BrokerEpoch(record.remove_lease().broker_epoch()));
     } else if (record.topic().exclusive()) {
       marked_.insert(Uuid::FromBytes(record.topic().topic_id()).value());
     } else if (record.has_remove_topic()) {
-      delays_.Forget(Uuid::FromBytes(record.remove_topic().topic_id()).value());
-      brokers_hash_ = 0;  // the totals of the nodes may have changed, so all topics are marked
-    } else if (record.config().name() == kLevellingDelay) {
+      ForgetTopic(Uuid::FromBytes(record.remove_topic().topic_id()).value());
+    } else if (AffectsAssignment(record.config().name())) {
       MarkTopic(record.config().resource_name());
-    } else if (record.remove_config().name() == kLevellingDelay) {
+    } else if (AffectsAssignment(record.remove_config().name())) {
       MarkTopic(record.remove_config().resource_name());
     }
   }
 }
 
+void ExclusiveTopics::ForgetTopic(const Uuid& topic_id) {
+  brokers_hash_ = 0;  // the totals of the nodes may have changed, so all topics are marked
+  if (!image().topics().exclusive.Contains(topic_id)) {
+    return;
+  }
+  delays_.Forget(topic_id);
+  reassignments_.Remove(topic_id);
+  memories_.erase(topic_id);
+  reports_.SetHeldBack(topic_id, {});
+  failures_->ForgetTopic(topic_id);
+  monitor_->Forget(topic_id);
+}
+
 void ExclusiveTopics::NoteRenewal(TimePoint now, const v1::ClaimPartitionsRequest& request,
-                                  const v1::ClaimPartitionsResponse& response, bool has_records) {
+                                  v1::ClaimPartitionsResponse& response, bool has_records) {
   const BrokerEpoch epoch(request.broker_epoch());
   const v1::LeaseRecord* lease = image().claims().FindLease(epoch);
   if (lease == nullptr || lease->generation() != generation_) {
@@ -113,7 +162,8 @@ void ExclusiveTopics::NoteRenewal(TimePoint now, const v1::ClaimPartitionsReques
   }
   // A node that leads a partition that it has just released may not be able to claim it again.
   const bool may_lead_in_vain = has_records && response.is_waiting();
-  if (reports_.Note(now, image(), request, response) || may_lead_in_vain) {
+  const bool has_report_changed = reports_.Note(image(), request, response);
+  if (NoteProgress(now, *lease, response) || has_report_changed || may_lead_in_vain) {
     MarkTopicsOf(*lease);
   }
   KVORUM_MUTANT(ServiceIdleRenewalIgnored, if (!has_records) return);
@@ -145,8 +195,9 @@ TimePoint ExclusiveTopics::GenerationDeadline() const {
 
 TimePoint ExclusiveTopics::NextDeadline() const {
   const bool has_changes = !marked_.empty() || !departed_.empty() || HaveBrokersChanged();
-  return std::min({has_changes ? next_assignment_ : kNever, expiries_.Next(),
-                   declines_.NextDeadline(), delays_.NextDeadline(), GenerationDeadline()});
+  return std::min({has_changes ? next_assignment_ : kNever, expiries_.Next(), late_.Next(),
+                   reassignments_.Next(), declines_.NextDeadline(), delays_.NextDeadline(),
+                   GenerationDeadline()});
 }
 
 void ExclusiveTopics::Update(Now now) {
@@ -165,6 +216,11 @@ void ExclusiveTopics::Update(Now now) {
   while (const std::optional<Uuid> topic_id = delays_.TakeDue(now.now)) {
     marked_.insert(*topic_id);
   }
+  while (const std::optional<Uuid> topic_id = reassignments_.FirstDue(now.now)) {
+    reassignments_.Remove(*topic_id);
+    marked_.insert(*topic_id);
+  }
+  MarkTopicsOfLateNodes(now.now);
   if (now.now >= next_assignment_) {
     AssignMarkedTopics(now);
     UnregisterDepartedNodes(now);
@@ -173,17 +229,31 @@ void ExclusiveTopics::Update(Now now) {
 
 void ExclusiveTopics::ExpireLeases(Now now) {
   while (const std::optional<BrokerEpoch> lease = expiries_.FirstDue(now.now)) {
-    OnLeaseEnding(*lease);
+    const v1::LeaseRecord& expired = *image().claims().FindLease(*lease);
+    for (const std::string& name : expired.topics()) {
+      if (const Topic* topic = image().topics().Find(name);
+          topic != nullptr && topic->is_exclusive) {
+        memories_[topic->id].expired.insert(BrokerId(expired.broker_id()));
+      }
+    }
+    monitor_->NoteExpiry(image(), expired);
+    failures_->NoteExpiry(now.now, *lease);
+    OnLeaseEnding(failures_->Find(*lease)->last_renewal, *lease);
     v1::MetadataRecord record;
     record.mutable_remove_lease()->set_broker_epoch(lease->value());
     plan_.AppendBatch(now, {record});
   }
 }
 
-void ExclusiveTopics::OnLeaseEnding(BrokerEpoch epoch) {
+void ExclusiveTopics::OnLeaseEnding(TimePoint last_service, BrokerEpoch epoch) {
   const v1::LeaseRecord& lease = *image().claims().FindLease(epoch);
   const BrokerId node(lease.broker_id());
+  for (const auto& [partition, since] : failures_->Find(epoch)->opened) {
+    monitor_->NoteClosed(last_service, partition);
+  }
+  failures_->Remove(epoch);
   expiries_.Remove(epoch);
+  late_.Remove(epoch);
   written_ends_.erase(epoch);
   reports_.Forget(epoch);
   departed_.insert(node);
@@ -224,11 +294,34 @@ void ExclusiveTopics::AssignMarkedTopics(Now now) {
 }
 
 void ExclusiveTopics::Assign(Now now, const Topic& topic) {
-  std::vector<v1::MetadataRecord> records =
+  TopicMemory& memory = memories_[topic.id];
+  Assignment assignment =
       AssignOwners(topic, {.image = image()},
-                   {declines_.Of(topic.id), reports_, delays_.MustWait(now.now, image(), topic)});
+                   {.declined = declines_.Of(topic.id),
+                    .reports = reports_,
+                    .delays_levelling = delays_.MustWait(now.now, image(), topic),
+                    .awaits_more_nodes = LevellingDelayOf(image(), topic) > Duration::zero(),
+                    .failures = AppliesFailureRules() ? failures_.get() : nullptr,
+                    .now = now.now,
+                    .chosen = memory.chosen,
+                    .recalled = std::exchange(memory.recalled, {}),
+                    .expired = std::exchange(memory.expired, {})});
+  last_assignment_ = now.now;
+  memory.awaits_openings = assignment.awaits_openings;
+  for (const OwnerMove& move : assignment.moves) {
+    memory.chosen.erase(move.index);
+  }
+  reassignments_.Set(topic.id, assignment.valid_until);
+  monitor_->Watch(now.now, image(), topic);
+  monitor_->NoteParkings(now.now, topic, assignment.held_back);
+  reports_.SetHeldBack(topic.id, std::move(assignment.held_back));
+  std::vector<v1::MetadataRecord>& records = assignment.records;
   if (records.empty()) {
     return;
+  }
+  if (!assignment.moves.empty()) {
+    records.emplace_back().mutable_write_reason()->set_reason(
+        monitor_->NoteMoves(image(), topic, assignment.moves));
   }
   // The nodes' totals change, which their other topics may have to even out.
   for (const auto& [epoch, lease] : image().claims().leases) {

@@ -1,27 +1,36 @@
 #pragma once
 
+#include <functional>
+#include <map>
+#include <memory>
 #include <set>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "kvorum/v1/broker.pb.h"
+#include "kvorum/v1/config.pb.h"
 #include "server/controller/deadlines.h"
 #include "server/controller/decline_backoffs.h"
 #include "server/controller/levelling_delays.h"
 #include "server/controller/plan.h"
+#include "server/metadata/acls/caller.h"
 
 namespace kvorum::controller {
+
+class ServiceMonitor;
 
 // Expires leases, and keeps the partitions of exclusive topics assigned to the brokers that serve
 // them. Owned by ActiveController; loop thread only. Deterministic.
 class ExclusiveTopics {
  public:
   ExclusiveTopics(Plan& plan, DeclineBackoffs& declines, NodeReports& reports, uint64_t generation,
-                  Duration max_lease)
-      : plan_(plan),
-        declines_(declines),
-        reports_(reports),
-        generation_(generation),
-        max_lease_(max_lease) {}
+                  Duration max_lease);
+  ~ExclusiveTopics();
+
+  // Sets the observer that gets a line for each crash, probation, parking and group of moves.
+  using Observer = std::function<void(const std::string& line)>;
+  void SetObserver(Observer observer) { observer_ = std::move(observer); }
 
   // Gives every lease its full duration, because its renewals went to the previous leader.
   void Start(TimePoint now);
@@ -29,9 +38,18 @@ class ExclusiveTopics {
   // These take an accepted command and its records, before the records are appended.
   void NoteDeclines(TimePoint now, const v1::ClaimPartitionsRequest& request);
   void BeforeAppend(TimePoint now, const std::vector<v1::MetadataRecord>& records);
-  // Renews the lease of an accepted call, after its records are appended.
+  void NoteManualMoves(const std::vector<v1::MetadataRecord>& records);
+  // These follow the records of an accepted command.
+  void AfterAppend(TimePoint now);
+  // Renews the lease, and adds the node's readiness to `response`.
   void NoteRenewal(TimePoint now, const v1::ClaimPartitionsRequest& request,
-                   const v1::ClaimPartitionsResponse& response, bool has_records);
+                   v1::ClaimPartitionsResponse& response, bool has_records);
+  // Clears the suspects that are subtracted from the config parked.partitions.
+  void NoteReleases(const v1::AlterConfigsRequest& request,
+                    const v1::AlterConfigsResponse& response);
+  // Takes a renewal of an ended lease or registration as proof that its process has not crashed.
+  void NoteRefusal(const v1::ClaimPartitionsRequest& request, const Caller* caller,
+                   const absl::Status& why);
   // Returns true if the lease exists, and all records about it are committed.
   bool IsCommitted(BrokerEpoch lease) const;
 
@@ -39,7 +57,18 @@ class ExclusiveTopics {
   void Update(Now now);
   TimePoint NextDeadline() const;
 
+  // Adds the exclusive topics and their problems to `status`. REQUIRES: the plan is started.
+  void Describe(TimePoint now, const MetadataImage& committed, v1::DataPlaneStatus& status) const;
+
  private:
+  // What the next assignment of a topic must know. See AssignmentHints and Assignment.
+  struct TopicMemory {
+    std::map<int32_t, BrokerId> chosen;
+    std::set<BrokerId> recalled;
+    std::set<BrokerId> expired;
+    bool awaits_openings = false;
+  };
+
   const MetadataImage& image() const { return *plan_.latest(); }
   bool IsInUse() const {
     return !image().topics().exclusive.empty() || !image().claims().leases.empty();
@@ -53,10 +82,17 @@ class ExclusiveTopics {
   void MarkTopicsOf(const v1::LeaseRecord& lease);
   void MarkAllTopics();
   void ExpireLeases(Now now);
-  void OnLeaseEnding(BrokerEpoch epoch);
+  void OnLeaseEnding(TimePoint last_service, BrokerEpoch epoch);
+  void ForgetTopic(const Uuid& topic_id);
   void AssignMarkedTopics(Now now);
   void Assign(Now now, const Topic& topic);
   void UnregisterDepartedNodes(Now now);
+
+  bool AppliesFailureRules() const;
+  // Returns true if the renewal can change the assignment.
+  bool NoteProgress(TimePoint now, const v1::LeaseRecord& lease,
+                    v1::ClaimPartitionsResponse& response);
+  void MarkTopicsOfLateNodes(TimePoint now);
 
   Plan& plan_;
   DeclineBackoffs& declines_;
@@ -64,11 +100,20 @@ class ExclusiveTopics {
   const uint64_t generation_;
   const Duration max_lease_;
   TimePoint started_{};
+  Observer observer_ = [](const std::string& /*line*/) {};
+  std::unique_ptr<FailureRules> failures_;
+  std::unique_ptr<ServiceMonitor> monitor_;
+  std::vector<BrokerEpoch> arrived_;    // the new leases of the current command
+  std::vector<PartitionKey> declined_;  // in the current renewal
+  std::map<Uuid, TopicMemory> memories_;
+  Deadlines<Uuid> reassignments_;  // see Assignment::valid_until
   Deadlines<BrokerEpoch> expiries_;
+  Deadlines<BrokerEpoch> late_;  // half a lease after each renewal
   // The end of the log after each lease's last record, for the leases renewed at this leader.
   std::map<BrokerEpoch, Offset> written_ends_;
   std::set<BrokerId> departed_;  // the nodes whose lease may have ended
   LevellingDelays delays_;
+  TimePoint last_assignment_ = TimePoint::min();
   TimePoint next_assignment_{};
   Uuid last_assigned_;
   std::set<Uuid> marked_;  // the topics whose assignment may be outdated

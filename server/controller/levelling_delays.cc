@@ -8,10 +8,15 @@
 
 namespace kvorum::controller {
 
-bool LevellingDelays::MustWait(TimePoint now, const MetadataImage& image, const Topic& topic) {
+Duration LevellingDelayOf(const MetadataImage& image, const Topic& topic) {
   const std::string* config =
       image.configs().Find({v1::CONFIG_RESOURCE_TYPE_TOPIC, *topic.name, kLevellingDelay});
-  if (config == nullptr) {
+  return std::chrono::milliseconds(config == nullptr ? 0 : std::stoi(*config));
+}
+
+bool LevellingDelays::MustWait(TimePoint now, const MetadataImage& image, const Topic& topic) {
+  const Duration delay = LevellingDelayOf(image, topic);
+  if (delay == Duration::zero()) {
     Forget(topic.id);
     return false;
   }
@@ -28,7 +33,6 @@ bool LevellingDelays::MustWait(TimePoint now, const MetadataImage& image, const 
   if (history.first_change == kNever) {
     return false;
   }
-  const std::chrono::milliseconds delay(std::stoi(*config));
   const TimePoint end =
       std::min(history.last_change + delay, history.first_change + kLongestFactor * delay);
   if (now >= end) {

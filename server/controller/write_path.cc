@@ -212,6 +212,9 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
     audit_.NoteRefusedCreations(now.now, admission.context.caller.get(),
                                 admission.account.refused_creations);
   }
+  if constexpr (std::is_same_v<Request, v1::ClaimPartitionsRequest>) {
+    exclusive_.NoteRefusal(request, admission.context.caller.get(), decision.status());
+  }
   KVORUM_ASSIGN_OR_RETURN(CommandResult<Response> result, std::move(decision));
   if constexpr (std::is_same_v<Request, v1::ClaimPartitionsRequest>) {
     exclusive_.NoteDeclines(now.now, request);
@@ -231,7 +234,12 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
                 log_.log_end_offset());
     sessions_.BeforeAppend(now.now, result.records);
     exclusive_.BeforeAppend(now.now, result.records);
+    if constexpr (std::is_same_v<Request, v1::AlterPartitionReassignmentsRequest> ||
+                  std::is_same_v<Request, v1::CommitRequest>) {
+      exclusive_.NoteManualMoves(result.records);
+    }
     plan_.AppendRecords(now, std::move(result.records), result.is_atomic);
+    exclusive_.AfterAppend(now.now);
     VisitRegistrations(request,
                        [&](BrokerId broker) { brokers_.OnRegistrationChanged(now, broker); });
     if constexpr (std::is_same_v<Request, v1::EnableKafkaRequest> ||
@@ -244,6 +252,10 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
   } else if constexpr (std::is_same_v<Request, v1::AlterBalanceRequest>) {
     if (!request.options().validate_only()) {
       balance_->NoteChange(request.change());
+    }
+  } else if constexpr (std::is_same_v<Request, v1::AlterConfigsRequest>) {
+    if (!request.options().validate_only()) {
+      exclusive_.NoteReleases(request, result.response);
     }
   }
   return Decided<Response>{std::move(result.response), plan_.latest()->provenance().position()};

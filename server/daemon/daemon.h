@@ -87,6 +87,7 @@ class Daemon final : public Member {
     void OnCommitted(Duration took) override;
     void OnFencing(BrokerId broker, std::string_view reason) override;
     void OnAudited(const std::string& line) override;
+    void OnServiceEvent(const std::string& line) override { log_.OnServiceEvent(line); }
 
    private:
     RaftObserver& log_;

@@ -173,6 +173,8 @@ Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Rand
   controller_.SetFenceObserver([this](BrokerId broker, std::string_view reason) {
     ports_.observer.OnFencing(broker, reason);
   });
+  controller_.SetServiceObserver(
+      [this](const std::string& line) { ports_.observer.OnServiceEvent(line); });
   controller_.SetAuditObserver(
       [this](const std::string& line) { ports_.observer.OnAudited(line); });
   controller_.balance().SetBackground(

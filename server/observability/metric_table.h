@@ -166,8 +166,6 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
     {"kvorum_partitions", kGauge, "", "Partitions of all topics", "GlobalPartitionCount"},
     {"kvorum_offline_partitions", kGauge, "", "Partitions without a leader",
      "OfflinePartitionsCount"},
-    {"kvorum_unserved_partitions", kGauge, "",
-     "Partitions of exclusive topics that their node has not served for longer than a lease", ""},
     {"kvorum_under_replicated_partitions", kGauge, "",
      "Partitions with fewer in-sync replicas than they should have", "UnderReplicatedPartitions"},
     {"kvorum_under_min_isr_partitions", kGauge, "",
@@ -179,6 +177,22 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
     {"kvorum_unclean_elections_total", kCounter, "",
      "Leaders elected by this controller that may lack acknowledged records",
      "UncleanLeaderElectionsPerSec"},
+
+    // --- exclusive topics, on the active controller ---
+    {"kvorum_unserved_partitions", kGauge, "",
+     "Partitions of exclusive topics that have no node or have not been open for longer than a "
+     "lease, unless an operator has parked them",
+     ""},
+    {"kvorum_unassigned_partitions", kGauge, "",
+     "Offline partitions that belong to exclusive topics", ""},
+    {"kvorum_service_unserved_partitions", kGauge, "topic",
+     "The part of kvorum_unserved_partitions that belongs to one topic", ""},
+    {"kvorum_service_parked_partitions", kGauge, "topic, parked_by",
+     "Partitions that the controller or an operator has taken out of service", ""},
+    {"kvorum_service_crashes_total", kCounter, "topic",
+     "Leases that have expired during this leadership", ""},
+    {"kvorum_service_moves_total", kCounter, "topic, cause",
+     "Changes of a partition's planned owner during this leadership", ""},
 
     // --- the metadata and its streams ---
     {"kvorum_metadata_applied_offset", kGauge, "", "End of the metadata applied here",

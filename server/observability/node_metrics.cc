@@ -79,6 +79,7 @@ std::optional<ControllerMetrics> AskController(Now now, const Node& node) {
   numbers.view.set_active_controller(true);
   *numbers.view.mutable_data_plane() =
       DescribeDataPlane(image, *liveness, node.active_controller().generation());
+  node.active_controller().DescribeServices(now, image, *numbers.view.mutable_data_plane());
   for (const auto& [id, broker] : image.brokers().brokers) {
     ++numbers.brokers[ShownStateOf(image, *broker)];
     if (const std::optional<Offset> applied = liveness->AppliedOffset(id)) {
@@ -251,6 +252,31 @@ void AddBalance(const v1::BalanceStatus& status, MetricSnapshot& page) {
   page.Add("kvorum_balance_unsized_brokers", status.healing_lacks_sizes_of_size());
 }
 
+void AddServiceMetrics(const v1::DataPlaneStatus& status, MetricSnapshot& page) {
+  page.Add("kvorum_unserved_partitions", ToDouble(status.service_unserved_count()));
+  page.Add("kvorum_unassigned_partitions", ToDouble(status.unassigned_partition_count()));
+  for (const auto& service : status.services()) {
+    page.Add("kvorum_service_unserved_partitions", service.unserved_count(),
+             {{"topic", service.topic()}});
+  }
+  for (const auto& service : status.services()) {
+    page.Add("kvorum_service_parked_partitions", service.parked_by_controller().count(),
+             {{"topic", service.topic()}, {"parked_by", "controller"}});
+    page.Add("kvorum_service_parked_partitions", service.parked_by_operator().count(),
+             {{"topic", service.topic()}, {"parked_by", "operator"}});
+  }
+  for (const auto& service : status.services()) {
+    page.Add("kvorum_service_crashes_total", ToDouble(service.crash_count()),
+             {{"topic", service.topic()}});
+  }
+  for (const auto& service : status.services()) {
+    for (const auto& moves : service.moves()) {
+      page.Add("kvorum_service_moves_total", ToDouble(moves.count()),
+               {{"topic", service.topic()}, {"cause", moves.cause()}});
+    }
+  }
+}
+
 void AddController(const NodeMetrics& node, MetricSnapshot& page) {
   page.Add("kvorum_controller_active", node.controller.has_value() ? 1 : 0);
   page.Add("kvorum_broker_sessions_expired_total", ToDouble(node.expired_sessions));
@@ -266,11 +292,11 @@ void AddController(const NodeMetrics& node, MetricSnapshot& page) {
   AddBalance(balance == nullptr ? v1::BalanceStatus::default_instance() : *balance, page);
   const TopicsImage& topics = node.image->topics();
   page.Add("kvorum_offline_partitions", ToDouble(topics.count(PartitionTrait::kLeaderless)));
-  page.Add("kvorum_unserved_partitions",
-           ToDouble(node.controller->view.data_plane().unserved_partition_count()));
+  const v1::DataPlaneStatus& data_plane = node.controller->view.data_plane();
+  AddServiceMetrics(data_plane, page);
   page.Add("kvorum_under_replicated_partitions",
-           ToDouble(topics.count(PartitionTrait::kUnderReplicated)));
-  page.Add("kvorum_under_min_isr_partitions", ToDouble(topics.count(PartitionTrait::kUnderMinIsr)));
+           ToDouble(data_plane.under_replicated_partition_count()));
+  page.Add("kvorum_under_min_isr_partitions", ToDouble(data_plane.under_min_isr_partition_count()));
   page.Add("kvorum_preferred_replica_imbalance",
            ToDouble(topics.count(PartitionTrait::kNotPreferredLeader)));
 }

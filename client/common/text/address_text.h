@@ -34,6 +34,11 @@ constexpr AddressParts SplitHostPort(std::string_view text) {
   return parts;
 }
 
+// Returns true for hosts such as 0.0.0.0 and ::, on which a server listens but cannot be reached.
+constexpr bool IsWildcardHost(std::string_view host) {
+  return !host.empty() && BareHost(host).find_first_not_of("0.:") == std::string_view::npos;
+}
+
 // Returns "host:port", with an IPv6 address in brackets.
 inline std::string JoinHostPort(std::string_view host, int64_t port) {
   const bool is_ipv6 = host.find(':') != std::string_view::npos;

@@ -4,72 +4,12 @@
 #include "server/metadata/brokers/served_topics.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/restored_image.h"
-#include "tests/unit/controller/exclusive_topics_fixture.h"
+#include "tests/unit/controller/services_fixture.h"
 
 namespace kvorum::controller {
 namespace {
 
 using std::chrono::seconds;
-
-// The rules of level 9: ephemeral nodes and prepared moves.
-class ServicesTest : public ExclusiveTopicsFixture {
- protected:
-  // The node `first` has all partitions open.
-  void SetUp() override {
-    config.limits.max_ephemeral_nodes = 5;
-    config.limits.max_ephemeral_nodes_per_principal = 3;
-    config.max_idle_interval = {};
-    Start(kServicesLevel);
-    CreateShards(kShards);
-    first = Arrive();
-    Settle();
-    ASSERT_EQ(Held(first), kShards);
-  }
-
-  v1::RegisterBrokerRequest Pod(const std::vector<std::string>& topics = {"shards"}) {
-    v1::RegisterBrokerRequest request = Registration(-1, ++incarnation);
-    request.set_name("pod");
-    request.mutable_topics()->Assign(topics.begin(), topics.end());
-    request.mutable_ephemeral_lease()->set_seconds(kLease.count());
-    return request;
-  }
-  int32_t Arrive(const v1::RegisterBrokerRequest& pod) {
-    const auto response = std::get<v1::RegisterBrokerResponse>(Do(pod)->reply.value().value());
-    v1::ClaimPartitionsRequest& node = nodes[response.ephemeral_id()];
-    node.set_broker_id(response.ephemeral_id());
-    node.set_broker_epoch(response.broker_epoch());
-    *node.mutable_lease() = pod.ephemeral_lease();
-    *node.mutable_topics() = pod.topics();
-    node.mutable_progress();
-    return response.ephemeral_id();
-  }
-  int32_t Arrive() { return Arrive(Pod()); }
-  v1::NodeProgress& Progress(int32_t id) { return *nodes.at(id).mutable_progress(); }
-  int Held(int32_t id) const { return nodes.at(id).held_tokens_size(); }
-  // Lets all nodes finish their moves, and keeps them renewing for `time`.
-  void Settle(seconds time = {}) {
-    for (int round = 0; round < time.count() + 6; ++round) {
-      Pass(seconds(round < time.count() ? 1 : 0));
-      for (const auto& [id, node] : nodes) {
-        *Progress(id).mutable_ready() = Sync(id).incoming();
-      }
-    }
-  }
-  void SetConfig(v1::ConfigResourceType type, const std::string& resource, const char* name,
-                 const std::string& value) {
-    v1::AlterConfigsRequest request;
-    auto& item = *request.add_resources();
-    item.mutable_resource()->set_type(type);
-    item.mutable_resource()->set_name(resource);
-    item.add_operations()->set_operation(v1::CONFIG_OPERATION_SET);
-    item.mutable_operations(0)->set_name(name);
-    item.mutable_operations(0)->set_value(value);
-    Do(request);
-  }
-
-  int32_t first = -1;
-  char incarnation = 0;
-};
 
 // A recovery or a new cluster uses the offsets of the lost log again.
 TEST(EphemeralIdTest, NodesThatRegisterAtOneOffsetOfTwoLogsGetDifferentIds) {
@@ -178,7 +118,7 @@ TEST_F(ServicesTest, LevellingWaitsForStableNodesButAHandOverDoesNot) {
   SetConfig(v1::CONFIG_RESOURCE_TYPE_TOPIC, "shards", kLevellingDelay, "10000");
   const int32_t second = Arrive();
   Settle(seconds(9));
-  EXPECT_EQ(Held(second), 0);
+  EXPECT_EQ(Held(second), 1);
   Settle(seconds(1));
   EXPECT_EQ(Held(second), 3);
   const int32_t replacement = Arrive();
@@ -188,11 +128,14 @@ TEST_F(ServicesTest, LevellingWaitsForStableNodesButAHandOverDoesNot) {
 
   const int32_t waiting = Arrive();
   for (int change = 0; change < 20; ++change) {
-    EXPECT_EQ(Held(waiting), 0);
-    nodes.erase(Arrive());
+    EXPECT_LE(Held(waiting), 1);
+    const int32_t visitor = Arrive();
+    nodes[visitor].clear_topics();
+    Sync(visitor);
+    nodes.erase(visitor);
     Settle(kLease);
   }
-  EXPECT_GT(Held(waiting), 0) << "the delay has an upper bound";
+  EXPECT_EQ(Held(waiting), 2) << "the delay has an upper bound";
 }
 
 TEST_F(ServicesTest, AnEphemeralRegistrationEndsWithItsLeaseOrARestore) {
