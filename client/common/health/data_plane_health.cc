@@ -7,6 +7,7 @@
 #include <string>
 
 #include "client/common/health/findings.h"
+#include "client/common/health/service_health.h"
 
 namespace kvorum::health {
 namespace {
@@ -42,7 +43,8 @@ void AddPartitionProblems(const v1::DataPlaneStatus& status, v1::HealthReport& r
   const auto share = [&](int64_t count) {
     return ShareText(count, status.partition_count(), "partition");
   };
-  if (const int64_t count = status.offline_partition_count(); count > 0) {
+  if (const int64_t count = status.offline_partition_count() - status.unassigned_partition_count();
+      count > 0) {
     AddProblem(Kind::kPartitionsOffline, Severity::kCritical, share(count) + " offline.",
                status.awaits_resume()
                    ? "Resume the cluster."
@@ -69,31 +71,7 @@ void AddPartitionProblems(const v1::DataPlaneStatus& status, v1::HealthReport& r
   }
 }
 
-void AddExclusiveTopicProblems(const v1::DataPlaneStatus& status, v1::HealthReport& report) {
-  if (!status.unserved_partitions().empty()) {
-    const auto& first = status.unserved_partitions(0);
-    AddProblem(
-        Kind::kPartitionsUnserved, Severity::kCritical,
-        fmt::format(
-            "{} not served. Partition {} of topic {} has been in the state \"{}\" on {} for {} s.",
-            ShareText(status.unserved_partition_count(), status.partition_count(), "partition"),
-            first.partition_index(), first.topic(), OwnerStateText(first.state()),
-            first.node_name(), first.duration_ms() / 1'000),
-        first.state() == v1::PartitionOwner::STATE_OVER_LIMIT
-            ? "Add nodes, because this one has the maximum number of claims."
-            : fmt::format(
-                  "Run `kvorumctl topic get {}`, and check the log of the partition's owner.",
-                  first.topic()),
-        report);
-  }
-  if (!status.declined_partitions().empty()) {
-    const auto& first = status.declined_partitions(0);
-    AddProblem(
-        Kind::kPartitionsDeclined, Severity::kWarning,
-        fmt::format("Broker {} failed to open these partitions of topic {}: {}.", first.broker_id(),
-                    first.topic(), fmt::join(first.partition_indexes(), ", ")),
-        "Check that broker's log. The controller tries other brokers meanwhile.", report);
-  }
+void AddLeaseProblem(const v1::DataPlaneStatus& status, v1::HealthReport& report) {
   if (!status.long_lease_brokers().empty()) {
     AddProblem(Kind::kLeasesTooLong, Severity::kWarning,
                BrokersAre(status.long_lease_brokers()) +
@@ -191,8 +169,9 @@ std::string DataPlaneSummary(const v1::DataPlaneStatus& status) {
 }  // namespace
 
 std::string_view OwnerStateText(v1::PartitionOwner::State state) {
-  constexpr auto kWords = std::to_array<std::string_view>(
-      {"unknown", "unassigned", "waiting", "claimed", "opening", "open", "closing", "over-limit"});
+  constexpr auto kWords =
+      std::to_array<std::string_view>({"unknown", "unassigned", "waiting", "claimed", "opening",
+                                       "open", "closing", "over-limit", "parked", "suspect"});
   static_assert(kWords.size() == v1::PartitionOwner::State_ARRAYSIZE);
   return kWords.at(v1::PartitionOwner::State_IsValid(state) ? static_cast<size_t>(state) : 0);
 }
@@ -201,7 +180,8 @@ void AssessDataPlane(const v1::DataPlaneStatus& status, v1::HealthReport& report
   const int quorum_problems = report.problems_size();
   AddHoldProblem(status, report);
   AddPartitionProblems(status, report);
-  AddExclusiveTopicProblems(status, report);
+  AddServiceProblems(status, report);
+  AddLeaseProblem(status, report);
   AddBrokerProblems(status, report);
   AddStoreProblems(status, report);
   *report.mutable_lagging_brokers() = status.lagging_brokers();
