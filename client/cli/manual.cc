@@ -180,6 +180,12 @@ kvorumctl partition reassign orders:0 --cancel
 kvorumctl partition reassignments
 # Wait for them for at most an hour
 kvorumctl partition reassignments --wait finished --timeout 1h
+# Take partition 7 of an exclusive topic out of service
+kvorumctl partition park carts 7
+# Let nodes serve it again
+kvorumctl partition release carts 7
+# Move it to the node with this name
+kvorumctl partition move carts 7 --to carts-7d9f-x2k4q
 
 # Show the configs that are set for a topic
 kvorumctl config get --topic orders
@@ -352,7 +358,6 @@ const Manual& KvorumctlManual() {
                       {"topic alter-config", "config set --topic"},
                       {"broker cordon", "broker drain"},
                       {"broker uncordon", "broker undrain"},
-                      {"partition move", "partition reassign"},
                       {"config use-context", "context use"},
                       {"config get-contexts", "context list"},
                       {"profile", "context"}}};

@@ -39,6 +39,7 @@ constexpr Noun kNouns[] = {
     {KVORUM_VERBS(AddTopicCommands), v1::THING_KIND_TOPIC},
     {KVORUM_VERBS(AddPartitionCommands), v1::THING_KIND_PARTITION},
     {KVORUM_VERBS(AddReassignCommands)},
+    {KVORUM_VERBS(AddPartitionOwnerCommands)},
     {KVORUM_VERBS(AddBalanceCommands), v1::THING_KIND_BALANCE},
     {KVORUM_VERBS(AddEntryCommands), v1::THING_KIND_ENTRY},
     {KVORUM_VERBS(AddEntryLimitCommands), v1::THING_KIND_ENTRY_LIMITS},

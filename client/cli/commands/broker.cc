@@ -5,8 +5,10 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "client/cli/cli.h"
+#include "client/cli/commands/node_names.h"
 #include "client/cli/json.h"
 #include "client/cli/kafka_ids.h"
 
@@ -69,21 +71,36 @@ ExitCode Lag(const CommandContext& context, int limit) {
 
 ExitCode List(const CommandContext& context, int limit) {
   const Result<v1::ListBrokersResponse> answer = ListBrokers(context, limit);
-  return PrintList(
-      context, answer,
-      Table({">ID", "STATE", ">EPOCH", ">APPLIED", ">LAG", ">HEARTBEAT", ">REPLICAS", ">LEADERS",
-             "RACK", "ENDPOINTS", "INCARNATION", "REJECTED"}),
-      [&](Table& table) {
-        for (const v1::BrokerInfo& broker : answer->brokers()) {
-          table.Add({CountText(broker.broker_id()), MarkLagging(BrokerStateText(broker), broker),
-                     CountText(broker.broker_epoch()), CountText(broker.applied_offset()),
-                     CountText(LagOf(broker, answer->header())),
-                     AgeText(broker.last_heartbeat_age_ms()), CountText(broker.replica_count()),
-                     CountText(broker.leader_count()), broker.rack().empty() ? "-" : broker.rack(),
-                     EndpointsText(broker), broker.incarnation_id(),
-                     broker.last_rejection().empty() ? "-" : broker.last_rejection()});
-        }
-      });
+  std::vector<std::string> columns = {">ID",  "STATE",      ">EPOCH",      ">APPLIED",
+                                      ">LAG", ">HEARTBEAT", ">REPLICAS",   ">LEADERS",
+                                      "RACK", "ENDPOINTS",  "INCARNATION", "REJECTED"};
+  const bool has_names =
+      answer.ok() && std::any_of(answer->brokers().begin(), answer->brokers().end(),
+                                 [](const auto& broker) { return !broker.name().empty(); });
+  if (has_names) {
+    columns.emplace_back("NAME");
+  }
+  return PrintList(context, answer, Table(columns), [&](Table& table) {
+    for (const v1::BrokerInfo& broker : answer->brokers()) {
+      std::vector<std::string> row = {
+          CountText(broker.broker_id()),
+          MarkLagging(BrokerStateText(broker), broker),
+          CountText(broker.broker_epoch()),
+          CountText(broker.applied_offset()),
+          CountText(LagOf(broker, answer->header())),
+          AgeText(broker.last_heartbeat_age_ms()),
+          CountText(broker.replica_count()),
+          CountText(broker.leader_count()),
+          broker.rack().empty() ? "-" : broker.rack(),
+          EndpointsText(broker),
+          broker.incarnation_id(),
+          broker.last_rejection().empty() ? "-" : broker.last_rejection()};
+      if (has_names) {
+        row.push_back(broker.name().empty() ? "-" : broker.name());
+      }
+      table.Add(std::move(row));
+    }
+  });
 }
 
 ExitCode Get(const CommandContext& context, int32_t broker_id) {
@@ -134,6 +151,7 @@ ExitCode Get(const CommandContext& context, int32_t broker_id) {
 }
 
 struct DrainArgs {
+  std::vector<std::string> names;  // or ids
   std::vector<int32_t> brokers;
   bool requires_empty = false;
   bool if_safe = false;
@@ -158,14 +176,29 @@ ExitCode DrainOne(const CommandContext& context, const DrainArgs& args, int32_t 
                           answer->moved_leader_count(), answer->remaining_leader_count());
   }
   const ExitCode code = context.ReportPropagation(answer->header());
-  if (answer->remaining_leader_count() == 0) {
+  int32_t remaining = answer->remaining_leader_count();
+  if (requires_empty) {
+    const Result<v1::BrokerInfo> broker = AwaitNoClaims(context, broker_id);
+    if (!broker.ok()) {
+      return context.Fail(broker.error());
+    }
+    if (broker->claim_count() > 0) {
+      return context.Refuse(
+          fmt::format("broker {} still serves {} exclusive partitions; repeat the command with a "
+                      "longer --timeout, or see their moves with 'kvorumctl topic get'",
+                      broker_id, broker->claim_count()),
+          ExitCode::kConflict);
+    }
+    remaining = std::min(remaining, broker->leader_count());
+  }
+  if (remaining == 0) {
     return code;
   }
   context.err << Format(
       "{}: broker {} still leads {} partitions that no other replica can lead. They go offline if "
       "it stops. "
       "See 'kvorumctl partition list --broker {}'\n",
-      requires_empty ? "error" : "warning", broker_id, answer->remaining_leader_count(), broker_id);
+      requires_empty ? "error" : "warning", broker_id, remaining, broker_id);
   return requires_empty && code == ExitCode::kOk ? ExitCode::kConflict : code;
 }
 
@@ -196,7 +229,14 @@ ExitCode CheckDrainBatch(const CommandContext& context, const DrainArgs& args) {
                               ExitCode::kConflict);
 }
 
-ExitCode Drain(const CommandContext& context, const DrainArgs& args) {
+ExitCode Drain(const CommandContext& context, const DrainArgs& given) {
+  DrainArgs args = given;
+  for (const std::string& name : args.names) {
+    if (const ExitCode code = ResolveBroker(context, name, args.brokers.emplace_back());
+        code != ExitCode::kOk) {
+      return code;
+    }
+  }
   ExitCode code = args.brokers.size() > 1 ? CheckDrainBatch(context, args) : ExitCode::kOk;
   for (size_t i = 0; i < args.brokers.size() && code == ExitCode::kOk; ++i) {
     code = DrainOne(context, args, args.brokers[i]);
@@ -210,12 +250,14 @@ void AddDrainCommand(CLI::App& broker, CommandContext& context) {
       AddVerb(broker, context, "drain",
               "Move leaderships off brokers, and stop giving them new leaderships and replicas",
               Drain, args);
-  drain->add_option("ID,--id,--broker-id", args->brokers, "Specify the broker ids")
+  drain->add_option("ID,--id,--broker-id", args->names, "Specify the brokers' ids or names")
       ->delimiter(',')
       ->required()
-      ->check(AtLeast(0));
-  drain->add_flag("--require-empty", args->requires_empty,
-                  "Exit with code 4 if the broker still leads a partition. It stays drained");
+      ->check(ValidateBrokerArgument);
+  drain->add_flag(
+      "--require-empty", args->requires_empty,
+      "Wait until the broker has released its exclusive partitions, and exit with code 4 "
+      "if it still leads a partition. It stays drained");
   CLI::Option* if_safe = drain->add_flag(
       "--if-safe", args->if_safe, "Change nothing and exit with code 4 unless can-stop says yes");
   drain
@@ -278,6 +320,22 @@ ExitCode Unregister(const CommandContext& context, int32_t broker_id, bool is_su
   return FinishWrite(
       context, context.client->UnregisterBroker(std::move(request)),
       Format("{} broker {}", context.dry_run ? "would unregister" : "unregistered", broker_id));
+}
+
+// Makes `command` take a broker's id or name, and call `action` with the id.
+void AddBrokerArgument(CLI::App& command, CommandContext& context,
+                       const std::function<ExitCode(int32_t)>& action) {
+  const auto text = std::make_shared<std::string>();
+  command.add_option("ID,--id,--broker-id", *text, "Specify the broker's id or name")
+      ->required()
+      ->check(ValidateBrokerArgument);
+  command.callback([&context, text, action] {
+    context.action = [&context, text, action] {
+      int32_t id = -1;
+      const ExitCode code = ResolveBroker(context, *text, id);
+      return code == ExitCode::kOk ? action(id) : code;
+    };
+  });
 }
 
 }  // namespace
@@ -343,27 +401,17 @@ void AddBrokerCommands(CLI::App& app, CommandContext& context) {
   for (const Verb& verb : {Verb{"get", "Show a broker", Get},
                            Verb{"undrain", "Let a broker lead and get replicas again", Undrain}}) {
     CLI::App* command = broker->add_subcommand(verb.name, verb.help);
-    const auto id = std::make_shared<int32_t>(0);
-    command->add_option("ID,--id,--broker-id", *id, "Specify the broker id")
-        ->required()
-        ->check(AtLeast(0));
-    command->callback([&context, id, action = verb.action] {
-      context.action = [&context, id, action] { return action(context, *id); };
-    });
+    AddBrokerArgument(*command, context,
+                      [&context, action = verb.action](int32_t id) { return action(context, id); });
   }
 
   CLI::App* unregister = broker->add_subcommand("unregister", "Remove a broker permanently");
-  const auto id = std::make_shared<int32_t>(0);
   const auto is_sure = std::make_shared<bool>(false);
-  unregister->add_option("ID,--id,--broker-id", *id, "Specify the broker id")
-      ->required()
-      ->check(AtLeast(0));
+  AddBrokerArgument(*unregister, context,
+                    [&context, is_sure](int32_t id) { return Unregister(context, id, *is_sure); });
   unregister->add_flag("--yes", *is_sure,
                        "Skip the confirmation, even if the broker is active or has replicas");
   AddDryRunFlag(*unregister, context);
-  unregister->callback([&context, id, is_sure] {
-    context.action = [&context, id, is_sure] { return Unregister(context, *id, *is_sure); };
-  });
 }
 
 }  // namespace kvorum::client::cli
