@@ -164,11 +164,13 @@ Inventory::Result Inventory::Counts(std::string_view query) const {
   return JsonObject()
       .Number("topicCount", static_cast<int64_t>(topics_.by_id.size()))
       .Number("reassigningPartitionCount", topics_.count(PartitionTrait::kReassigning))
-      .Bool("restricted", access_ == InventoryAccess::kRestricted);
+      .Bool("restricted", access_ != InventoryAccess::kFull)
+      .Bool("listsTopics", access_ != InventoryAccess::kRestricted);
 }
 
 Inventory::Result Inventory::ListTopics(std::string_view query) const {
-  KVORUM_RETURN_IF_ERROR(CheckFullAccess());
+  KVORUM_RETURN_IF_ERROR(access_ == InventoryAccess::kOwners ? absl::OkStatus()
+                                                             : CheckFullAccess());
   KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters,
                           UrlQuery::Parse(query, {"search", "filter", "broker", "from"}));
   KVORUM_ASSIGN_OR_RETURN(const TraitFilter filter, ParseFilter(parameters.Text("filter")));
@@ -178,6 +180,9 @@ Inventory::Result Inventory::ListTopics(std::string_view query) const {
   for (auto it = topics_.by_name.lower_bound(parameters.Text("from")); it != topics_.by_name.end();
        ++it) {
     const Uuid& id = it->value.id;
+    if (access_ == InventoryAccess::kOwners && !topics_.exclusive.Contains(id)) {
+      continue;  // it is not offered to the page, whose cursor would reveal its name
+    }
     const bool matches = search.Matches(it->key) &&
                          (!filter.has_value() || topics_.With(*filter).Contains(id)) &&
                          (broker < 0 || topics_.hosted.Contains(HostedTopic{BrokerId(broker), id}));
@@ -191,7 +196,8 @@ Inventory::Result Inventory::ListTopics(std::string_view query) const {
 }
 
 Inventory::Result Inventory::DescribeTopic(std::string_view query) const {
-  KVORUM_RETURN_IF_ERROR(CheckFullAccess());
+  KVORUM_RETURN_IF_ERROR(access_ == InventoryAccess::kOwners ? absl::OkStatus()
+                                                             : CheckFullAccess());
   KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters,
                           UrlQuery::Parse(query, {"name", "filter", "from"}));
   KVORUM_ASSIGN_OR_RETURN(const TraitFilter filter, ParseFilter(parameters.Text("filter")));
@@ -200,6 +206,9 @@ Inventory::Result Inventory::DescribeTopic(std::string_view query) const {
     return absl::InvalidArgumentError("The parameter name is required.");
   }
   const Topic* topic = topics_.Find(parameters.Text("name"));
+  if (access_ == InventoryAccess::kOwners && (topic == nullptr || !topic->is_exclusive)) {
+    return absl::NotFoundError("There is no exclusive topic of this name.");
+  }
   if (topic == nullptr) {
     return absl::NotFoundError("This topic does not exist.");
   }
@@ -239,9 +248,9 @@ JsonObject Inventory::BrokerJson(const Broker& broker) const {
       .Number("inSyncCount", load.in_sync);
   if (access_ == InventoryAccess::kFull) {
     json.Number("leaderCount", load.leaders).String("rack", CutText(broker.rack, kMaxNameBytes));
-    if (!broker.name.empty()) {
-      json.String("name", broker.name);
-    }
+  }
+  if (access_ != InventoryAccess::kRestricted && !broker.name.empty()) {
+    json.String("name", broker.name);
   }
   return json;
 }
@@ -273,7 +282,7 @@ Inventory::Result Inventory::DescribeBroker(std::string_view query) const {
     return absl::NotFoundError("This broker is not registered.");
   }
   JsonObject json = BrokerJson(*broker);
-  if (access_ == InventoryAccess::kRestricted) {
+  if (access_ != InventoryAccess::kFull) {
     return json;
   }
   std::vector<JsonObject> endpoints;

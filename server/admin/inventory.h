@@ -13,8 +13,9 @@
 namespace kvorum {
 
 // The web UI has no authentication. If authorization is on, it must therefore not let its viewers
-// enumerate topics or read a broker's rack and listeners.
-enum class InventoryAccess : uint8_t { kFull, kRestricted };
+// enumerate topics or read a broker's rack and listeners. kOwners is the same, except that it shows
+// exclusive topics and the names of nodes.
+enum class InventoryAccess : uint8_t { kFull, kRestricted, kOwners };
 
 struct InventoryLimits {
   size_t page_size = 50;

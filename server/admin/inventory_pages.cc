@@ -54,8 +54,10 @@ Inventory::Result RefuseClientList(const InventorySource& /*source*/, std::strin
 }  // namespace
 
 InventoryAccess InventoryAccessOf(const ServerConfig& config) {
-  return config.security.authorization == AuthorizationMode::kOn ? InventoryAccess::kRestricted
-                                                                 : InventoryAccess::kFull;
+  if (config.security.authorization != AuthorizationMode::kOn) {
+    return InventoryAccess::kFull;
+  }
+  return config.http_page_owners ? InventoryAccess::kOwners : InventoryAccess::kRestricted;
 }
 
 void AddInventoryPages(NodeRunner& runner, const ServerConfig& config, HttpEndpoint::Pages& pages) {

@@ -332,6 +332,9 @@ constexpr auto kSettings = std::to_array<Setting>({
      "restrict the clients, because the UI has no "
      "authentication",
      GetHttpPage, SetHttpPage},
+    SwitchSetting<&C::http_page_owners>(
+        "http-page-owners",
+        "Show exclusive topics and their owners in the web UI, even if authorization is on"),
     SwitchSetting<&C::metrics_old_names>("metrics-old-names",
                                          "Also export the metric names of earlier releases"),
     OptionalAddressSetting<&C::kafka_listener>(

@@ -56,7 +56,7 @@ function showNavigation() {
       name === 'overview' && problems.length > 0 && [' ', badge(style, problemCount)]);
   patch(byId('counts'), overview.quorum && countTiles(overview, counts));
   patch(byId('tabs'), overview.quorum && TABS.map(tab));
-  byId('search').hidden = !view.search || !overview.quorum || (counts.restricted && view.tab === 'topics');
+  byId('search').hidden = !view.search || !overview.quorum || (counts.listsTopics === false && view.tab === 'topics');
   searchBox.placeholder = view.search || '';
   searchBox.ariaLabel = view.search || '';
 }

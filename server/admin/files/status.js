@@ -50,7 +50,7 @@ export function countTiles(overview, counts) {
     return el('li', {}, view ? link(view, parameters, content) : el('div', {}, content));
   };
   const known = (value) => (value === undefined ? NONE : digits(value));
-  const topics = !counts.restricted && 'topics';
+  const topics = counts.listsTopics !== false && 'topics';
   const faults = (label, value, style, filter) => tile(label, digits(value), number(value) > 0 && style, topics, {filter});
   const unavailable = number(overview.unavailableBrokerCount);
   return [
@@ -61,7 +61,7 @@ export function countTiles(overview, counts) {
     tile('Partitions', digits(overview.partitionCount), '', topics),
     faults('Offline partitions', overview.leaderlessPartitionCount, 'bad', 'offline'),
     faults('Under-replicated', overview.underReplicatedPartitionCount, 'warn', 'under-replicated'),
-    tile('Reassigning', known(counts.reassigningPartitionCount), '', topics && 'reassignments'),
+    tile('Reassigning', known(counts.reassigningPartitionCount), '', !counts.restricted && 'reassignments'),
   ];
 }
 

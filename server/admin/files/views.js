@@ -62,7 +62,7 @@ export const VIEWS = new Map(Object.entries({
   broker: {
     tab: 'brokers',
     urls: ({id, filter, from}, counts) => [withQuery('/api/broker', {id}),
-                                           ...(counts.restricted ? [] : [withQuery('/api/topics', {broker: id, filter, from})])],
+                                           ...(counts.listsTopics === false ? [] : [withQuery('/api/topics', {broker: id, filter, from})])],
     render: ([broker, page], {route, overview}) =>
       [brokerSection(broker, overview), page && topicsSection('Topics on this broker', page, route)],
   },

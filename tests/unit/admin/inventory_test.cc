@@ -164,6 +164,15 @@ TEST_F(InventoryTest, RestrictedAccessRevealsNoTopicsOrRacks) {
   EXPECT_THAT(inventory.ListBrokers("search=west")->ToString(), HasSubstr(R"("brokers":[])"));
 }
 
+TEST_F(InventoryTest, ShowingOwnersRevealsNoReplicatedTopicsOrRacks) {
+  const Inventory inventory = With({.max_examined = 1}, InventoryAccess::kOwners);
+  EXPECT_EQ(inventory.ListTopics("")->ToString(), R"({"topics":[]})");
+  EXPECT_FALSE(inventory.ListReassignments("").ok());
+  EXPECT_EQ(inventory.DescribeTopic("name=b").status(), inventory.DescribeTopic("name=z").status());
+  EXPECT_THAT(inventory.DescribeBroker("id=2")->ToString(), Not(HasSubstr("West")));
+  EXPECT_THAT(inventory.DescribeBroker("id=2")->ToString(), Not(HasSubstr("endpoints")));
+}
+
 TEST(JsonObjectTest, EscapesStrings) {
   const Struct parsed = Parse(JsonObject().String("text", "\"\\\n\x01é\xff"));
   EXPECT_EQ(parsed.fields().at("text").string_value(), "\"\\\n\x01é?");
