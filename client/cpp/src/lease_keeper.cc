@@ -13,7 +13,9 @@ LeaseKeeper::LeaseKeeper(ControllerClient& client, NodeRuntime& node, millisecon
       node_(node),
       lease_(lease),
       state_({node.options().topics, lease, node.options().prepare_timeout,
-              node.options().stop_timeout}) {}
+              node.options().stop_timeout}),
+      retries_(milliseconds(4), std::clamp(lease / 3, milliseconds(4), milliseconds(3'000)),
+               RandomSeed()) {}
 
 void LeaseKeeper::Start() {
   thread_ = std::thread([this] { Run(); });
@@ -35,8 +37,15 @@ void LeaseKeeper::Leave() {
 bool LeaseKeeper::IsReady() {
   bool is_ready = false;
   node_.ownership().Change(
-      [&](PartitionTable& /*table*/, Time now) { is_ready = state_.IsReady(now); });
+      [&](PartitionTable& table, Time now) { is_ready = state_.IsReady(table, now); });
   return is_ready;
+}
+
+bool LeaseKeeper::IsProven() {
+  bool is_proven = false;
+  node_.ownership().Change(
+      [&](PartitionTable& table, Time now) { is_proven = state_.IsProven(table, now); });
+  return is_proven;
 }
 
 bool LeaseKeeper::IsOver() {
@@ -65,8 +74,11 @@ LeaseKeeper::Pause LeaseKeeper::Step() {
     return !call.valid() || call.wait_for(Time()) == std::future_status::ready;
   });
   std::optional<LeaseState::Renewal> renewal;
-  node_.ownership().Change(
-      [&](PartitionTable& table, Time now) { renewal = state_.Begin(table, now); });
+  Time patience{};
+  node_.ownership().Change([&](PartitionTable& table, Time now) {
+    renewal = state_.Begin(table, now);
+    patience = state_.Patience(now);
+  });
   if (!renewal.has_value()) {
     outage_.OnFailure("a callback has blocked a partition's release for longer than the lease");
     return std::nullopt;
@@ -74,15 +86,14 @@ LeaseKeeper::Pause LeaseKeeper::Step() {
   const Membership::Status member = node_.membership().status();
   if (member.epoch < 0) {
     if (const std::optional<CallError> error = node_.membership().Register()) {
-      OnFailure(*error);
+      return OnFailure(*error);
     }
     return std::nullopt;
   }
   renewal->request.set_broker_id(member.id);
   renewal->request.set_broker_epoch(member.epoch);
   calls_.push_back(std::async(std::launch::async, &LeaseKeeper::Renew, this, *std::move(renewal)));
-  if (calls_.back().wait_for(std::clamp(lease_ / 6, milliseconds(500), milliseconds(3000))) ==
-      std::future_status::ready) {
+  if (calls_.back().wait_for(patience) == std::future_status::ready) {
     return calls_.back().get();
   }
   // The leader may be frozen or only slow, so this call stays open while the next asks another
@@ -99,10 +110,13 @@ LeaseKeeper::Pause LeaseKeeper::Renew(const LeaseState::Renewal& renewal) {
   node_.membership().NoteRenewal(renewal.request.broker_epoch(),
                                  response.ok() ? nullptr : &response.error());
   if (!response.ok()) {
-    OnFailure(response.error());
-    return std::nullopt;
+    return OnFailure(response.error());
   }
   outage_.OnSuccess();
+  {
+    const std::scoped_lock lock(mutex_);
+    retries_.Reset();
+  }
   Pause pause;
   node_.ownership().Change([&](PartitionTable& table, Time now) {
     if (!is_over_ && state_.Apply(renewal, *response, table, now)) {
@@ -115,7 +129,7 @@ LeaseKeeper::Pause LeaseKeeper::Renew(const LeaseState::Renewal& renewal) {
   return pause;
 }
 
-void LeaseKeeper::OnFailure(const CallError& error) {
+LeaseKeeper::Time LeaseKeeper::OnFailure(const CallError& error) {
   // A node with an id outlasts a denial, as its broker session does.
   const bool is_tolerated = IsDenial(error) && node_.options().id >= 0;
   if (Classify(error) == Failure::kPermanent && !is_tolerated) {
@@ -125,6 +139,8 @@ void LeaseKeeper::OnFailure(const CallError& error) {
   } else {
     outage_.OnFailure(ToText(error));
   }
+  const std::scoped_lock lock(mutex_);
+  return retries_.Next();
 }
 
 }  // namespace kvorum::client

@@ -26,6 +26,7 @@ class LeaseKeeper {
   // Returns once all claims are released, or the lease has ended.
   void Leave();
   bool IsReady();
+  bool IsProven();
 
  private:
   using Time = LeaseState::Time;
@@ -37,7 +38,8 @@ class LeaseKeeper {
   // Starts a call, and waits a short time for it.
   Pause Step();
   Pause Renew(const LeaseState::Renewal& renewal);
-  void OnFailure(const CallError& error);
+  // Returns the time until the next attempt.
+  Time OnFailure(const CallError& error);
 
   ControllerClient& client_;
   NodeRuntime& node_;
@@ -52,6 +54,7 @@ class LeaseKeeper {
   std::mutex mutex_;
   std::condition_variable wake_;
   bool is_due_ = false;  // guarded by mutex_
+  Backoff retries_;      // guarded by mutex_
 
   std::list<std::future<Pause>> calls_;  // their destructors wait for them
   std::thread thread_;

@@ -46,15 +46,28 @@ class LeaseState {
   bool HasLeft(Time now) const {
     return is_stopping() && (has_released_all_ || now >= lease_end_.value_or(now));
   }
-  bool IsReady(Time now) const { return !is_stopping() && now < ready_until_; }
+  bool IsReady(const PartitionTable& table, Time now) const {
+    return IsActive(now) && (!is_failing_ || table.HasOpenGrant());
+  }
+  bool IsProven(const PartitionTable& table, Time now) const {
+    return IsActive(now) && (is_proven_ || table.HasOpenGrant());
+  }
+  // Returns how long a call can be unanswered before the node looks for another leader.
+  Time Patience(Time now) const;
 
  private:
+  bool IsActive(Time now) const { return !is_stopping() && now < ready_until_; }
+
   const Terms terms_;
   int64_t sent_count_ = 0;
   int64_t applied_number_ = 0;
   int64_t highest_token_ = 0;
   std::optional<Time> lease_end_;  // by the last answer, or else by the first call
   Time ready_until_ = Time::min();
+  bool is_proven_ = false;  // by the last answer, like the next
+  bool is_failing_ = false;
+  Time waiting_since_ = Time::max();  // the first call since the last answer
+  Time last_wait_{};
   Time release_at_ = Time::max();  // when a stopping node no longer waits for its successors
   bool has_released_all_ = false;
 };

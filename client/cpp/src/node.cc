@@ -68,6 +68,7 @@ std::optional<Grant> Node::GrantFor(const std::string& topic, std::string_view k
 }
 
 bool Node::is_ready() const { return lease_->IsReady(); }
+bool Node::is_proven() const { return lease_->IsProven(); }
 
 void Node::Stop() { runtime().Stop(); }
 

@@ -60,6 +60,11 @@ std::optional<CallError> NodeRuntime::Start() {
                         "prepare_timeout and stop_timeout must be positive, and at most a year");
     }
   }
+  if (IsWildcardHost(SplitHostPort(options_.address).host) && options_.on_warning) {
+    options_.on_warning(
+        fmt::format("the node's address {} is a wildcard; give it one that its callers can reach",
+                    options_.address));
+  }
   ownership_.Start();
   membership_->Start();
   kind_.on_start();

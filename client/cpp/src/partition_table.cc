@@ -43,6 +43,13 @@ std::optional<Grant> PartitionTable::Find(const std::string& topic, int32_t part
              : std::nullopt;
 }
 
+bool PartitionTable::HasOpenGrant() const {
+  return std::ranges::any_of(rows_, [](const auto& entry) {
+    const std::optional<Tenure>& tenure = entry.second.current;
+    return tenure.has_value() && tenure->is_open && !tenure->is_lost;
+  });
+}
+
 int32_t PartitionTable::PartitionCountOf(const std::string& topic) const {
   return partition_counts_.contains(topic) ? partition_counts_.at(topic) : 0;
 }
@@ -112,6 +119,17 @@ size_t PartitionTable::SetRevoked(const std::set<int64_t>& tokens, Time now) {
     return true;
   });
   return held;
+}
+
+// A controller of release 0.3 does not tell ended claims from others. Its grants have no partition
+// count.
+void PartitionTable::EndClaims(const std::function<bool(int64_t)>& has_ended) {
+  for (auto& [key, row] : rows_) {
+    if (row.current.has_value() && row.current->shard.partition_count > 0 &&
+        has_ended(row.current->token)) {
+      row.current->has_claim = false;
+    }
+  }
 }
 
 void PartitionTable::SetIncoming(std::set<Shard> shards) {
@@ -229,7 +247,7 @@ void PartitionTable::Report(Time lease, Time now, v1::ClaimPartitionsRequest& re
   for (const Task& task : StartedBefore({kOpen, kOpen}, now - lease)) {
     progress.add_stalled_tokens(task.token);
   }
-  progress.set_is_blocked(progress.stalled_tokens_size() == concurrency_);
+  progress.set_is_blocked(std::ssize(StartedBefore(kServing, now - lease)) == concurrency_);
   request.mutable_declined_tokens()->Assign(declined_tokens_.begin(), declined_tokens_.end());
   for (const Shard& shard : declined_shards_) {
     AddToSets(shard, *progress.mutable_declined());
@@ -246,19 +264,26 @@ void PartitionTable::Acknowledge(const v1::ClaimPartitionsRequest& request) {
 }
 
 // An `on_lost` has one lease. An `on_gained` is reported as stalled after one lease, and the
-// controller has another to cancel the moves that wait for it.
+// controller has another to cancel the moves that wait for it. Only the claims that the controller
+// still holds count.
 bool PartitionTable::IsStuck(Time lease, Time now) const {
-  const auto is_overdue = [&](const Row& row) {
-    return row.current.has_value() && row.current->revoked_at < now - lease;
+  const auto row_of = [this](const Task& task) -> const Row& {
+    return rows_.at({task.shard.topic, task.shard.partition});
   };
-  const std::vector<Task> stalled = StartedBefore({kOpen, kOpen}, now - 2 * lease);
+  const auto has_claim = [](const Row& row) {
+    return row.current.has_value() && row.current->has_claim;
+  };
+  const auto is_overdue = [&](const Row& row) {
+    return has_claim(row) && row.current.value().revoked_at < now - lease;
+  };
+  if (std::ranges::any_of(StartedBefore({kClose, kClose}, now - lease), has_claim, row_of)) {
+    return true;
+  }
+  const std::vector<Task> stalled = StartedBefore(kServing, now - 2 * lease);
   if (std::ssize(stalled) == concurrency_) {
     return std::ranges::any_of(rows_, [&](const auto& entry) { return is_overdue(entry.second); });
   }
-  return !StartedBefore({kClose, kClose}, now - lease).empty() ||
-         std::ranges::any_of(stalled, [&](const Task& task) {
-           return is_overdue(rows_.at({task.shard.topic, task.shard.partition}));
-         });
+  return std::ranges::any_of(stalled, is_overdue, row_of);
 }
 
 std::vector<PartitionTable::Task> PartitionTable::StartedBefore(const Group& steps,

@@ -42,6 +42,7 @@ class PartitionTable {
       : concurrency_(concurrency), has_on_prepare_(has_on_prepare) {}
 
   bool empty() const { return rows_.empty(); }
+  bool HasOpenGrant() const;
   // Returns the grant if it is open and valid.
   std::optional<Grant> Find(const std::string& topic, int32_t partition, Time now) const;
   // Returns the number of partitions from the topic's newest grant, or 0.
@@ -57,6 +58,8 @@ class PartitionTable {
   // Sets the grants to release. An open one is served until its `on_lost` begins. Returns how many
   // of them the node still holds.
   size_t SetRevoked(const std::set<int64_t>& tokens, Time now);
+  // Notes the claims that the controller no longer holds. No other node waits for these.
+  void EndClaims(const std::function<bool(int64_t token)>& has_ended);
   void SetIncoming(std::set<Shard> shards);
   void SetValidUntil(Time end) { valid_until_ = end; }
   Time valid_until() const { return valid_until_; }
@@ -92,6 +95,7 @@ class PartitionTable {
     int64_t token = 0;
     bool is_open = false;  // `on_gained` has returned
     bool is_lost = false;
+    bool has_claim = true;          // see EndClaims
     Time revoked_at = Time::max();  // since when the controller has asked for its release
     std::stop_source loss{std::nostopstate};
 

@@ -109,9 +109,9 @@ void RecordedClaims::Record(std::string_view event, std::string_view result) {
   if (!is_recording()) {
     return;
   }
-  transcript_ +=
-      fmt::format("{}|{}|{} {} {} {}", event, result, lease_.IsReady(now_), lease_.HasLeft(now_),
-                  table_.HasWork(Table::kServing), table_.HasWork(Table::kPreparing));
+  transcript_ += fmt::format("{}|{}|{} {} {} {} {}", event, result, lease_.IsReady(table_, now_),
+                             lease_.IsProven(table_, now_), lease_.HasLeft(now_),
+                             table_.HasWork(Table::kServing), table_.HasWork(Table::kPreparing));
   for (const auto& [topic, partition] : started_) {
     if (const std::optional<client::Grant> grant = table_.Find(topic, partition, now_)) {
       transcript_ += fmt::format(" {}", grant->token);

@@ -100,8 +100,12 @@ class Node final : public BasicNode {
   // Returns the grant of the key's partition, if this node owns it. Unlike a router, it is never
   // outdated.
   std::optional<Grant> GrantFor(const std::string& topic, std::string_view key) const;
-  // Returns true if the node holds its lease and can take partitions. Use it for a readiness probe.
+  // Returns true if the node holds its lease, unless it serves nothing and its last attempt has
+  // failed.
   bool is_ready() const;
+  // Returns true if the node has opened a partition, or there is none to try. Use it for a
+  // readiness probe.
+  bool is_proven() const;
 
   // Hands the partitions over, and returns after the last `on_lost`.
   void Stop();
