@@ -72,7 +72,8 @@ class Replay:
 
     def __str__(self) -> str:
         grants = [self._table.find(topic, partition, self._now) for topic, partition in self._partitions]
-        return words(self._lease.is_ready(self._now), self._lease.has_left(self._now),
+        return words(self._lease.is_ready(self._table, self._now), self._lease.is_proven(self._table, self._now),
+                     self._lease.has_left(self._now),
                      self._table.has_work(SERVING_STEPS), self._table.has_work(PREPARING_STEPS),
                      *[grant.token for grant in grants if grant])
 

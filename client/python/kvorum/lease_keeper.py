@@ -1,6 +1,7 @@
 """Renews a node's lease, and keeps its claims in step with the controller."""
 import asyncio
 import time
+from typing import Iterator
 
 from .client import BaseClient
 from .clock import now
@@ -13,8 +14,8 @@ from .outage import OutageLog
 from .ownership import Ownership
 from .retry import backoff
 
-FIRST_PAUSE_S, LONGEST_PAUSE_S = 0.004, 0.1  # between calls while the node waits for a claim or a controller
-MIN_CALL_S, MAX_CALL_S = 0.5, 3.0  # the wait for an answer before another call starts
+FIRST_PAUSE_S, LONGEST_PAUSE_S = 0.004, 0.1  # between calls while the node waits for a claim
+LONGEST_RETRY_S = 3.0  # after a failure; at most a third of the lease
 
 
 class LeaseKeeper:
@@ -28,11 +29,16 @@ class LeaseKeeper:
         # Loop only.
         self._calls: set[asyncio.Task[float]] = set()
         self._pauses = backoff(FIRST_PAUSE_S, LONGEST_PAUSE_S)
+        self._retries = self._first_retries()
         self._outage = OutageLog("renew the lease")
 
     @property
     def is_ready(self) -> bool:
-        return self._state.is_ready(now())
+        return self._ownership.check(self._state.is_ready)
+
+    @property
+    def is_proven(self) -> bool:
+        return self._ownership.check(self._state.is_proven)
 
     def wake(self) -> None:
         """Makes the next call start as soon as possible."""
@@ -77,7 +83,7 @@ class LeaseKeeper:
         renewal.request.broker_id, renewal.request.broker_epoch = self._membership.broker_id, self._membership.epoch
         call = asyncio.create_task(self._renew(renewal))
         self._calls.add(call)
-        await asyncio.wait([call], timeout=min(max(self._terms.lease / 6, MIN_CALL_S), MAX_CALL_S))
+        await asyncio.wait([call], timeout=self._state.patience(now()))
         if call.done():
             return call.result()
         # The leader may be frozen or only slow, so this call stays open while the next asks another controller.
@@ -95,7 +101,10 @@ class LeaseKeeper:
         if error.is_permanent:
             raise error
         self._outage.failed(error)
-        return next(self._pauses)
+        return next(self._retries)
+
+    def _first_retries(self) -> Iterator[float]:
+        return backoff(FIRST_PAUSE_S, min(self._terms.lease / 3, LONGEST_RETRY_S))
 
     async def _renew(self, renewal: Renewal) -> float:
         request, lease = renewal.request, self._terms.lease
@@ -107,6 +116,7 @@ class LeaseKeeper:
             return self._on_failure(error)
         self._membership.note_renewal(request.broker_epoch, None)
         self._outage.succeeded()
+        self._retries = self._first_retries()
         with self._ownership.change() as table:
             if self._state.apply(renewal, response, table, now()):
                 self.wake()

@@ -9,6 +9,8 @@ from .grant import Grant, Shard
 from .partition_table import PartitionTable, Report
 from .session import TRUSTED_SHARE
 
+MIN_PATIENCE_S, MAX_PATIENCE_S = 0.5, 3.0  # for a controller that usually answers at once
+
 
 @dataclasses.dataclass(frozen=True)
 class LeaseTerms:
@@ -47,6 +49,9 @@ class LeaseState:
         self._sent_count = self._applied_number = self._highest_token = 0
         self._lease_end: float | None = None  # by the last answer, or else by the first call
         self._ready_until = -math.inf
+        self._is_proven = self._is_failing = False  # by the last answer
+        self._waiting_since = math.inf  # the first call since the last answer
+        self._last_wait = 0.0
         self._release_at = math.inf  # when a stopping node no longer waits for its successors
         self._has_released_all = False
 
@@ -54,8 +59,21 @@ class LeaseState:
     def is_stopping(self) -> bool:
         return self._release_at < math.inf
 
-    def is_ready(self, now: float) -> bool:
-        return now < self._ready_until and not self.is_stopping
+    def is_ready(self, table: PartitionTable, now: float) -> bool:
+        return self._is_active(now) and (not self._is_failing or table.has_open_grant)
+
+    def is_proven(self, table: PartitionTable, now: float) -> bool:
+        return self._is_active(now) and (self._is_proven or table.has_open_grant)
+
+    def patience(self, now: float) -> float:
+        """Returns how long a call can be unanswered before the node looks for another leader.
+
+        A leader that has answered slowly is given more time, because a second call would only add to its queue.
+        """
+        lease = self._terms.lease
+        usual = min(max(lease / 6, MIN_PATIENCE_S), MAX_PATIENCE_S)
+        is_outage = now - self._waiting_since >= lease  # it is too late to save the lease
+        return max(usual, min(2 * self._last_wait, lease / 2), lease / 3 if is_outage else 0)
 
     def has_left(self, now: float) -> bool:
         """Whether a stopping node has released all claims, or its lease has ended."""
@@ -72,6 +90,7 @@ class LeaseState:
         if table.is_stuck(terms.lease, now):
             return None
         self._lease_end = self._lease_end or now + terms.lease
+        self._waiting_since = min(self._waiting_since, now)
         self._sent_count += 1
         report = table.report(terms.lease, terms.prepare_timeout, now)
         progress = v1.NodeProgress(
@@ -89,6 +108,7 @@ class LeaseState:
         if renewal.number <= self._applied_number:
             return False
         self._applied_number, request = renewal.number, renewal.request
+        self._last_wait, self._waiting_since = now - min(self._waiting_since, renewal.sent), math.inf
         table.lose_if_expired(now)  # a late renewal must not revive a grant
         table.acknowledge(renewal.report)
         revoked = set(response.revoked_tokens)
@@ -98,12 +118,17 @@ class LeaseState:
                             for each in response.incoming})
         table.valid_until = renewal.sent + TRUSTED_SHARE * self._terms.lease
         self._ready_until = -math.inf if response.is_fenced else table.valid_until
+        self._is_proven = response.is_proven or not response.HasField("is_proven")
+        self._is_failing = response.is_failing
         table.lose_if_expired(now)
         self._lease_end = renewal.sent + self._terms.lease
         if request.progress.is_stopping and not response.is_handing_over:
             self._release_at = -math.inf
         self._has_released_all = not request.topics and not revoked
         return has_released_some or self._has_released_all or table.can_promote(now)
+
+    def _is_active(self, now: float) -> bool:
+        return now < self._ready_until and not self.is_stopping
 
     def _update_grants(self, highest_sent: int, response: v1.ClaimPartitionsResponse, revoked: set[int],
                        table: PartitionTable) -> None:
@@ -113,6 +138,7 @@ class LeaseState:
             if claim.token > self._highest_token and claim.token not in revoked:
                 table.add(Grant(claim.topic, claim.partition_index, claim.token), claim.partition_count)
         self._highest_token = max([self._highest_token, *listed])
+        table.end_claims(ended)
         if ended or has_newer_grants:
             # If a grant arrived after the request was sent, the response covers it only by listing it again.
             table.lose_if(lambda grant: grant.token in ended

@@ -3,6 +3,7 @@ import asyncio
 import contextlib
 import functools
 import inspect
+import ipaddress
 import signal
 import socket
 import threading
@@ -35,6 +36,9 @@ def _registration(broker_id: int, address: str, rack: str, topics: Iterable[str]
     if isinstance(topics, str):
         raise TypeError(f"topics must be a list of names, such as [{topics!r}]")
     host, _, port = address.rpartition(":")
+    with contextlib.suppress(ValueError):  # the host can be a name
+        if ipaddress.ip_address(host.strip("[]")).is_unspecified:
+            log.warning("the node's address %s is a wildcard; give it one that its callers can reach", address)
     return v1.RegisterBrokerRequest(broker_id=broker_id, rack=rack, previous_broker_epoch=-1, topics=set(topics),
                                     endpoints=[v1.Endpoint(name="SERVICE", host=host.strip("[]"), port=int(port))])
 
@@ -230,8 +234,13 @@ class Node(BasicNode):
 
     @property
     def is_ready(self) -> bool:
-        """Whether the node holds its lease and can take partitions. Use it for a readiness probe."""
-        return self._lease.is_ready
+        """Whether the node holds its lease, unless it serves nothing and its last attempt has failed."""
+        return not self._client._loop.is_inherited and self._lease.is_ready
+
+    @property
+    def is_proven(self) -> bool:
+        """Whether the node has opened a partition, or there is none to try. Use it for a readiness probe."""
+        return not self._client._loop.is_inherited and self._lease.is_proven
 
     def _serve_until_stopped(self) -> None:
         renewals = self._spawn(self._lease.run)

@@ -50,6 +50,11 @@ class Ownership:
                 self._table.lose_all()
             self._wake_workers()
 
+    def check(self, condition: Callable[[PartitionTable, float], bool]) -> bool:
+        """Calls `condition` with the table and the time, under the lock."""
+        with self._lock:
+            return condition(self._table, now())
+
     def update(self, lost: set[Grant], gained: Iterable[Grant]) -> None:
         """Applies a change of leaderships, which have no lease."""
         with self.change() as table:

@@ -37,6 +37,7 @@ class Tenure:
     is_open: bool = False  # on_gained has returned
     is_lost: bool = False
     revoked_at: float = math.inf  # since when the controller has asked for its release
+    has_claim: bool = True  # False once the controller no longer holds it, so that no other node waits
     loss: LossEvent | None = None  # created on demand
 
     @property
@@ -112,6 +113,10 @@ class PartitionTable:
     def is_empty(self) -> bool:
         return not self._rows
 
+    @property
+    def has_open_grant(self) -> bool:
+        return any(row.current and row.current.is_open and not row.current.is_lost for row in self._rows.values())
+
     def find(self, topic: str, partition: int, now: float) -> Grant | None:
         """Returns the grant if it is open and valid."""
         tenure = self.find_tenure(topic, partition, now)
@@ -159,6 +164,15 @@ class PartitionTable:
                 row.queued = None
             self._schedule(row)
         return sum(each.grant.token in tokens for each in self._tenures()) if tokens else 0
+
+    def end_claims(self, tokens: set[int]) -> None:
+        """Notes the claims that the controller no longer holds.
+
+        A controller of release 0.3 does not tell these from others. Its grants have no partition count.
+        """
+        for tenure in self._tenures() if tokens else ():
+            if tenure.grant.token in tokens and tenure.shard.partition_count:
+                tenure.has_claim = False
 
     def set_incoming(self, shards: ShardSets) -> None:
         """Takes ownership of `shards`. It creates objects only for the partitions that have changed."""
@@ -234,7 +248,7 @@ class PartitionTable:
             opening=[each.grant.token for each in unserved if not each.is_lost],
             closing=[each.grant.token for each in unserved if each.is_lost],
             stalled=[row.current.grant.token for row in stalled if row.current],
-            is_blocked=len(stalled) == self._concurrency,
+            is_blocked=len(self._started_before(SERVING_STEPS, now - lease)) == self._concurrency,
             ready=[row.incoming for row in self._queues[Step.READY] if row.incoming],
             declined_tokens=set(self._declined_tokens), declined_shards=set(self._declined_shards))
 
@@ -251,11 +265,13 @@ class PartitionTable:
         """Whether an on_lost has exceeded the lease, or the controller insists on a release that an on_gained blocks.
 
         An on_gained is reported as stalled after one lease, and the controller has another to cancel the move.
+        Only the claims that the controller still holds count.
         """
-        stalled = self._started_before([Step.OPEN], now - 2 * lease)
+        stalled = self._started_before(SERVING_STEPS, now - 2 * lease)
         blocked = self._rows.values() if len(stalled) == self._concurrency else stalled
-        return (bool(self._started_before([Step.CLOSE], now - lease))
-                or any(row.current and row.current.revoked_at < now - lease for row in blocked))
+        overdue = [*self._started_before([Step.CLOSE], now - lease),
+                   *(row for row in blocked if row.current and row.current.revoked_at < now - lease)]
+        return any(row.current and row.current.has_claim for row in overdue)
 
     def _tenures(self) -> list[Tenure]:
         rows = self._rows.values()
