@@ -110,7 +110,8 @@ public final class ClaimReplay {
   }
 
   private String state() {
-    var state = new StringBuilder(words(lease.isReady(now), lease.hasLeft(now),
+    var state = new StringBuilder(words(
+        lease.isReady(table, now), lease.isProven(table, now), lease.hasLeft(now),
         table.hasWork(PartitionTable.SERVING), table.hasWork(PartitionTable.PREPARING)));
     for (Shard shard : tasks.keySet()) {
       table.find(shard.topic(), shard.partition(), now)

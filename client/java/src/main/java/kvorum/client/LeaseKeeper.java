@@ -17,6 +17,7 @@ final class LeaseKeeper {
 
   // Guarded by this.
   private final Backoff pauses = new Backoff(4, 100);
+  private final Backoff retries; // after failures
   private boolean isDue;
   private long endedNumber;
   private Duration nextPause;
@@ -28,6 +29,7 @@ final class LeaseKeeper {
     this.client = client.withTimeout(clamp(lease, 1_000, 30_000));
     this.node = node;
     this.lease = lease;
+    retries = new Backoff(4, clamp(lease.dividedBy(3), 4, 3_000).toMillis());
     state = new LeaseState(node.options, lease);
   }
 
@@ -44,7 +46,11 @@ final class LeaseKeeper {
   }
 
   boolean isReady() {
-    return node.ownership.apply(table -> state.isReady(Moment.now()));
+    return node.ownership.apply(table -> state.isReady(table, Moment.now()));
+  }
+
+  boolean isProven() {
+    return node.ownership.apply(table -> state.isProven(table, Moment.now()));
   }
 
   void run() {
@@ -85,14 +91,14 @@ final class LeaseKeeper {
       try {
         node.membership.register();
       } catch (KvorumException e) {
-        onFailure(e);
+        return onFailure(e);
       }
       return null;
     }
+    Deadline end = Times.after(node.ownership.apply(table -> state.patience(Moment.now())));
     node.startWorker(
         new Worker("kvorum-renewal", () -> noteEnd(renewal.number(), renew(renewal, request))));
     synchronized (this) {
-      Deadline end = Times.after(clamp(lease.dividedBy(6), 500, 3_000));
       if (Times.await(this, end, () -> endedNumber == renewal.number())) {
         return nextPause;
       }
@@ -108,11 +114,13 @@ final class LeaseKeeper {
       response = client.claimPartitions(request);
     } catch (KvorumException e) {
       node.membership.noteRenewal(request.getBrokerEpoch(), e);
-      onFailure(e);
-      return null;
+      return onFailure(e);
     }
     node.membership.noteRenewal(request.getBrokerEpoch(), null);
     outage.succeeded();
+    synchronized (this) {
+      retries.reset();
+    }
     if (node.ownership.apply(
         table -> !isOver && state.apply(renewal, response, table, Moment.now()))) {
       wake();
@@ -133,7 +141,8 @@ final class LeaseKeeper {
     }
   }
 
-  private void onFailure(KvorumException e) {
+  /** Returns the time until the next attempt. */
+  private Duration onFailure(KvorumException e) {
     // A node with an id leaves a denial to its broker session.
     boolean isTolerated = e.isDenial() && node.options.id() >= 0;
     if (Failure.classify(e) == Failure.PERMANENT && !isTolerated && !isOver) {
@@ -141,5 +150,8 @@ final class LeaseKeeper {
       throw e;
     }
     outage.failed(e.getMessage());
+    synchronized (this) {
+      return retries.next();
+    }
   }
 }

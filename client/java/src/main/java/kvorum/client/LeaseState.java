@@ -3,6 +3,7 @@ package kvorum.client;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.Set;
+import java.util.function.Predicate;
 import kvorum.client.ClientSession.Moment;
 import kvorum.v1.Broker.ClaimPartitionsRequest;
 import kvorum.v1.Broker.ClaimPartitionsResponse;
@@ -25,7 +26,12 @@ final class LeaseState {
   private long appliedNumber;
   private long highestToken;
   private Moment leaseStart; // by the last answer, or else by the first call
+  // These three are from the last answer.
   private boolean isUnfenced;
+  private boolean isProven;
+  private boolean isFailing;
+  private Moment waitingSince; // the first call since the last answer, or null
+  private Duration lastWait = Duration.ZERO;
   private Moment stopStart; // null until the node stops
   private boolean hasHandedOver; // no successor is left to wait for
   private boolean hasReleasedAll;
@@ -40,8 +46,25 @@ final class LeaseState {
     return stopStart != null;
   }
 
-  boolean isReady(Moment now) {
-    return !isStopping() && isUnfenced && isWithin(trustedTime, leaseStart, now);
+  boolean isReady(PartitionTable table, Moment now) {
+    return isActive(now) && (!isFailing || table.hasOpenGrant());
+  }
+
+  boolean isProven(PartitionTable table, Moment now) {
+    return isActive(now) && (isProven || table.hasOpenGrant());
+  }
+
+  /**
+   * Returns how long a call can be unanswered before the node looks for another leader. A leader
+   * that has answered slowly is given more time, because a second call would only add to its queue.
+   */
+  Duration patience(Moment now) {
+    Duration usual =
+        Times.min(Times.max(lease.dividedBy(6), Duration.ofMillis(500)), Duration.ofSeconds(3));
+    Duration slow = Times.min(lastWait.multipliedBy(2), lease.dividedBy(2));
+    // After this time, it is too late to save the lease.
+    boolean isOutage = waitingSince != null && !isWithin(lease, waitingSince, now);
+    return Times.max(Times.max(usual, slow), isOutage ? lease.dividedBy(3) : Duration.ZERO);
   }
 
   /** Returns true if a stopping node has released all claims, or its lease has ended. */
@@ -63,6 +86,7 @@ final class LeaseState {
       return null;
     }
     leaseStart = leaseStart == null ? now : leaseStart;
+    waitingSince = waitingSince == null ? now : waitingSince;
     table.declinePreparationsBefore(now.nanos() - options.prepareTimeout.toNanos());
     boolean isReleasing =
         hasHandedOver || (isStopping() && !isWithin(options.stopTimeout, stopStart, now));
@@ -81,6 +105,9 @@ final class LeaseState {
       return false;
     }
     appliedNumber = renewal.number;
+    Moment start = waitingSince == null ? now : waitingSince;
+    lastWait = Duration.ofNanos(now.nanos() - Math.min(renewal.sent.nanos(), start.nanos()));
+    waitingSince = null;
     ClaimPartitionsRequest request = renewal.request;
     Set<Long> revoked = new HashSet<>(response.getRevokedTokensList());
     Set<Long> releasing = new HashSet<>(response.getReleasingTokensList());
@@ -95,8 +122,11 @@ final class LeaseState {
       }
       highestToken = Math.max(highestToken, claim.getToken());
     }
+    Predicate<Grant> hasEnded =
+        grant -> revoked.contains(grant.token()) && !releasing.contains(grant.token());
+    table.endClaims(hasEnded);
     // If a grant arrived after the request was sent, the response covers it only by listing it.
-    table.loseIf(grant -> (revoked.contains(grant.token()) && !releasing.contains(grant.token()))
+    table.loseIf(grant -> hasEnded.test(grant)
         || (grant.token() > request.getHighestToken() && !listed.contains(grant.token())));
     boolean hasReleasedSome = table.setRevoked(revoked, now.nanos()) < revoked.size();
     table.setIncoming(Shard.allOf(response.getIncomingList()));
@@ -104,9 +134,15 @@ final class LeaseState {
     table.loseIfExpired(now);
     leaseStart = renewal.sent;
     isUnfenced = !response.getIsFenced();
+    isProven = response.getIsProven() || !response.hasIsProven();
+    isFailing = response.getIsFailing();
     hasHandedOver |= request.getProgress().getIsStopping() && !response.getIsHandingOver();
     hasReleasedAll = request.getTopicsCount() == 0 && revoked.isEmpty();
     return hasReleasedSome || hasReleasedAll || table.canPromote(now.nanos());
+  }
+
+  private boolean isActive(Moment now) {
+    return !isStopping() && isUnfenced && isWithin(trustedTime, leaseStart, now);
   }
 
   private static boolean isWithin(Duration time, Moment start, Moment now) {

@@ -38,9 +38,17 @@ public final class Node extends BasicNode {
     return ownership.apply(table -> table.findFor(topic, key, Moment.now()));
   }
 
-  /** Returns true if the node holds its lease and can take partitions, for a readiness probe. */
+  /** Returns true if the node holds its lease, unless it serves nothing after a failed attempt. */
   public boolean isReady() {
     return keeper.isReady();
+  }
+
+  /**
+   * Returns true if the node has opened a partition, or there is none to try. Use it for a
+   * readiness probe.
+   */
+  public boolean isProven() {
+    return keeper.isProven();
   }
 
   @Override

@@ -38,6 +38,10 @@ public final class NodeOptions {
       throw new IllegalArgumentException("the node's address " + address + " is not host:port");
     }
     String host = parsed.getHost().replaceAll("[\\[\\]]", "");
+    if (host.matches("[0.:]+")) {
+      Worker.LOG.log(System.Logger.Level.WARNING, "the node's address " + address
+          + " is a wildcard; give it one that its callers can reach");
+    }
     broker = new BrokerOptions(id).endpoint("SERVICE", host, parsed.getPort());
     this.topics = Set.copyOf(List.of(topics));
     broker.registration.addAllTopics(this.topics);

@@ -56,6 +56,7 @@ final class PartitionTable {
     FutureCopies lossCopies; // created on demand
     boolean isOpen; // onGained has returned
     boolean isLost;
+    boolean hasClaim = true; // see endClaims
     Long revokedAt; // since when the controller has asked for its release
 
     Tenure(Grant grant, Shard shard) {
@@ -115,6 +116,11 @@ final class PartitionTable {
 
   boolean isEmpty() {
     return rows.isEmpty();
+  }
+
+  boolean hasOpenGrant() {
+    return rows.values().stream()
+        .anyMatch(row -> row.current != null && row.current.isOpen && !row.current.isLost);
   }
 
   Optional<Grant> find(String topic, int partition, Moment now) {
@@ -198,6 +204,16 @@ final class PartitionTable {
       }
     });
     return tenures().filter(tenure -> tenure.revokedAt != null).count();
+  }
+
+  /**
+   * Notes the claims that the controller no longer holds. A controller of release 0.3 does not tell
+   * these from others. Its grants have no partition count.
+   */
+  void endClaims(Predicate<Grant> hasEnded) {
+    tenures()
+        .filter(tenure -> tenure.shard.partitionCount() > 0 && hasEnded.test(tenure.grant))
+        .forEach(tenure -> tenure.hasClaim = false);
   }
 
   void setIncoming(Set<Shard> shards) {
@@ -307,7 +323,7 @@ final class PartitionTable {
     for (Row row : startedBefore(List.of(Step.OPEN), now - lease)) {
       progress.addStalledTokens(row.current.grant.token());
     }
-    progress.setIsBlocked(progress.getStalledTokensCount() == concurrency)
+    progress.setIsBlocked(startedBefore(SERVING, now - lease).size() == concurrency)
         .addAllReady(Shard.toSets(queues.get(Step.READY).stream().map(row -> row.incoming)))
         .addAllDeclined(Shard.toSets(declinedShards.stream()));
     return request;
@@ -327,13 +343,16 @@ final class PartitionTable {
   /**
    * Returns true if the node must let its lease expire. An onLost has one lease. An onGained is
    * reported after one lease, and the controller has another to cancel the moves that wait for it.
+   * Only the claims that the controller still holds count.
    */
   boolean isStuck(long lease, long now) {
-    List<Row> stalled = startedBefore(List.of(Step.OPEN), now - 2 * lease);
+    List<Row> stalled = startedBefore(SERVING, now - 2 * lease);
     Collection<Row> blocked = stalled.size() == concurrency ? rows.values() : stalled;
-    return !startedBefore(List.of(Step.CLOSE), now - lease).isEmpty()
-        || blocked.stream().map(row -> row.current).anyMatch(
-            tenure -> tenure != null && tenure.revokedAt != null && now - tenure.revokedAt > lease);
+    Stream<Tenure> overdue = blocked.stream().map(row -> row.current).filter(
+        tenure -> tenure != null && tenure.revokedAt != null && now - tenure.revokedAt > lease);
+    Stream<Tenure> closing =
+        startedBefore(List.of(Step.CLOSE), now - lease).stream().map(row -> row.current);
+    return Stream.concat(closing, overdue).anyMatch(tenure -> tenure.hasClaim);
   }
 
   private boolean hasExpired(Moment now) {
