@@ -105,7 +105,7 @@ class Service:
     def answer(self, method: str, key: str) -> tuple[HTTPStatus, str]:
         """Does not await, so the shard cannot close between the check and the change."""
         if key == "/readyz":
-            return (HTTPStatus.OK, "ready") if self.node.is_ready else (HTTPStatus.SERVICE_UNAVAILABLE, "not ready")
+            return (HTTPStatus.OK, "ready") if self.node.is_proven else (HTTPStatus.SERVICE_UNAVAILABLE, "not ready")
         grant = self.node.grant_for(self.topic, key)
         if grant is None:
             owner = self.router.address_for(key)
@@ -136,13 +136,15 @@ class Service:
 
 async def serve(args: argparse.Namespace) -> None:
     tls = kvorum.Tls(args.tls_directory) if args.tls_directory else None
+    host, _, port = args.address.rpartition(":")
+    host = host.strip("[]")
+    address = f"[{host}]:{port}" if ":" in host else args.address  # Kubernetes adds no brackets to an IPv6 address
     async with kvorum.AsyncClient(args.endpoints, tls=tls) as client:
-        service = Service(client, args.topic, args.address, args.name)
+        service = Service(client, args.topic, address, args.name)
         for number in (signal.SIGINT, signal.SIGTERM):
             asyncio.get_running_loop().add_signal_handler(number, service.node.stop)
-        host, _, port = args.address.rpartition(":")
         # The server outlasts the node, because a stopping node serves until its successors are ready.
-        async with service.router, await asyncio.start_server(service.handle, host.strip("[]"), port), service.node:
+        async with service.router, await asyncio.start_server(service.handle, host, port), service.node:
             await service.node.wait_stopped_async()
 
 

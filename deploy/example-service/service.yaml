@@ -6,7 +6,8 @@ metadata:
   name: visits
 spec:
   replicas: 2
-  # An old pod stops only after its replacement can take over its shards.
+  # An old pod stops only after its replacement has opened a shard, and has kept running for this long.
+  minReadySeconds: 10
   strategy:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   selector:
@@ -28,6 +29,7 @@ spec:
         - name: visits
           image: visits
           imagePullPolicy: IfNotPresent
+          # The program must add the brackets if this is an IPv6 address.
           args: ["$(POD_IP):8080"]
           env:
             - name: POD_IP

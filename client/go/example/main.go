@@ -24,7 +24,26 @@ import (
 
 type counts struct {
 	sync.Mutex
-	byKey map[string]int
+	byKey    map[string]int
+	isClosed bool
+}
+
+// add returns the key's new count, or false if the shard is closed.
+func (c *counts) add(key string) (int, bool) {
+	c.Lock()
+	defer c.Unlock()
+	if c.isClosed {
+		return 0, false
+	}
+	c.byKey[key]++
+	return c.byKey[key], true
+}
+
+// close waits for the request in progress, and makes later ones fail.
+func (c *counts) close() {
+	c.Lock()
+	defer c.Unlock()
+	c.isClosed = true
 }
 
 func main() {
@@ -52,20 +71,25 @@ func run(endpoints, address string) error {
 	if err != nil {
 		return err
 	}
-	go http.Serve(listener, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		key := strings.TrimPrefix(r.URL.Path, "/")
-		shard := node.ShardFor("shards", key)
-		if shard == nil {
-			http.Error(w, "this node does not serve the key", http.StatusMisdirectedRequest)
-			return
+	http.HandleFunc("/readyz", func(w http.ResponseWriter, _ *http.Request) {
+		if !node.Proven() {
+			http.Error(w, "not ready", http.StatusServiceUnavailable)
 		}
-		state := shard.State().(*counts)
-		state.Lock()
-		defer state.Unlock()
-		state.byKey[key]++
-		fmt.Fprintln(w, state.byKey[key])
-	}))
+	})
+	http.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		key := strings.TrimPrefix(r.URL.Path, "/")
+		if shard := node.ShardFor("shards", key); shard != nil {
+			if count, isOpen := shard.State().(*counts).add(key); isOpen {
+				fmt.Fprintln(w, count)
+				return
+			}
+		}
+		http.Error(w, "this node does not serve the key", http.StatusMisdirectedRequest)
+	})
+	go http.Serve(listener, nil)
 	return node.Serve(ctx, func(_ context.Context, shard *kvorum.Shard) error {
-		return shard.Serve(&counts{byKey: map[string]int{}})
+		state := &counts{byKey: map[string]int{}}
+		defer state.close() // the next owner starts when the handler returns
+		return shard.Serve(state)
 	})
 }
