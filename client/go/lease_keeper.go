@@ -13,8 +13,9 @@ import (
 )
 
 const (
-	maxClaimPause = 100 * time.Millisecond // between calls, while a node waits for a claim or a controller
-	// The wait for an answer before another call starts.
+	maxClaimPause = 100 * time.Millisecond // between calls, while a node waits for a claim
+	maxRetryPause = 3 * time.Second        // after a failure; at most a third of the lease
+	// The wait for an answer before another call starts, if the controller usually answers at once.
 	minAnswerWait, maxAnswerWait = 500 * time.Millisecond, 3 * time.Second
 )
 
@@ -33,8 +34,11 @@ type leaseKeeper struct {
 	endStream    context.CancelFunc
 
 	sentCount, appliedNumber int
-	waits                    int  // the calls since the node was last idle
-	isUnanswered             bool // the newest call
+	waits                    int       // the calls since the node was last idle
+	failures                 int       // since the last answer
+	isUnanswered             bool      // the newest call
+	waitingSince             time.Time // the first call since the last answer, or zero
+	lastWait                 time.Duration
 	next                     *time.Timer
 	leaseStart               time.Time
 
@@ -96,9 +100,12 @@ func (k *leaseKeeper) step(ctx context.Context) {
 		k.note(errStuckHandler)
 		k.callSoon()
 	case k.registration == nil:
-		k.note(k.register(ctx))
-		k.callSoon()
+		k.beginWaiting()
+		err := k.register(ctx)
+		k.note(err)
+		k.callAfter(err)
 	default:
+		k.beginWaiting()
 		k.send(r)
 	}
 }
@@ -113,6 +120,33 @@ func (k *leaseKeeper) note(err error) {
 func (k *leaseKeeper) callSoon() {
 	k.next.Reset(retryPause(k.waits, maxClaimPause))
 	k.waits++
+}
+
+// callAfter schedules the next call after a short pause, or after a backoff if err is not nil.
+func (k *leaseKeeper) callAfter(err error) {
+	if err == nil {
+		k.callSoon()
+		return
+	}
+	k.next.Reset(retryPause(k.failures, min(max(k.config.Lease/3, maxClaimPause), maxRetryPause)))
+	k.failures++
+}
+
+func (k *leaseKeeper) beginWaiting() {
+	if k.waitingSince.IsZero() {
+		k.waitingSince = time.Now()
+	}
+}
+
+// patience returns how long a call can be unanswered before the node looks for another leader. A
+// leader that has answered slowly is given more time, because a second call would only add to its queue.
+func (k *leaseKeeper) patience() time.Duration {
+	lease := k.config.Lease
+	patience := max(min(max(lease/6, minAnswerWait), maxAnswerWait), min(2*k.lastWait, lease/2))
+	if age(k.waitingSince) >= lease { // it is too late to save the lease
+		return max(patience, lease/3)
+	}
+	return patience
 }
 
 // register also starts a stream that reports when the node's partitions change. A repeated attempt
@@ -149,7 +183,7 @@ func (k *leaseKeeper) send(r *renewal) {
 	if !k.isStopping || time.Now().Before(k.releaseAt) {
 		r.request.Topics = k.config.Topics
 	}
-	k.next.Reset(min(max(k.config.Lease/6, minAnswerWait), maxAnswerWait))
+	k.next.Reset(k.patience())
 	go func() {
 		ctx, cancel := context.WithTimeout(k.life, min(k.config.Lease, 30*time.Second)) // limits the open calls
 		defer cancel()
@@ -165,7 +199,7 @@ func (k *leaseKeeper) receive(r *renewal) {
 	if r.number == k.sentCount {
 		k.isUnanswered = false
 		if r.err != nil || r.response.IsWaiting || k.isStopping {
-			k.callSoon()
+			k.callAfter(r.err)
 		} else {
 			k.waits = 0
 			k.next.Reset(k.config.Lease/3 - age(r.sent))
@@ -183,7 +217,14 @@ func (k *leaseKeeper) receive(r *renewal) {
 		return
 	}
 	k.appliedNumber, k.leaseStart = r.number, r.sent
+	k.lastWait = age(r.sent)
+	if !k.waitingSince.IsZero() {
+		k.lastWait = max(k.lastWait, age(k.waitingSince))
+	}
+	k.waitingSince, k.failures = time.Time{}, 0
 	k.table.apply(r)
+	k.isProven.Store(r.response.IsProven == nil || *r.response.IsProven)
+	k.isFailing.Store(r.response.IsFailing)
 	k.isActive.Store(!r.response.IsFenced && !k.isStopping)
 	if r.request.Progress.IsStopping && !r.response.IsHandingOver {
 		k.releaseAt = time.Time{}

@@ -41,6 +41,8 @@ type Node struct {
 	table      *shardTable
 	hasStarted atomic.Bool
 	isActive   atomic.Bool // neither fenced nor stopping
+	// These two are from the last answer.
+	isProven, isFailing atomic.Bool
 }
 
 // NewNode checks config and returns a node, which does nothing until [Node.Serve].
@@ -54,6 +56,10 @@ func (c *Client) NewNode(config NodeConfig) (*Node, error) {
 		return nil, invalidArgument("the node has no topics; name the exclusive topics that it serves")
 	case min(config.Lease, config.PrepareTimeout, config.StopTimeout) < 0:
 		return nil, invalidArgument("the node's lease and timeouts must not be negative")
+	}
+	if net.ParseIP(host).IsUnspecified() {
+		c.config.Logger.Warn("kvorum: the node's address is a wildcard; give it one that its callers can reach",
+			"address", config.Address)
 	}
 	if config.Name == "" {
 		config.Name, _ = os.Hostname() // a name is optional
@@ -78,8 +84,13 @@ func (n *Node) Serve(ctx context.Context, handler Handler) error {
 	return keepLease(ctx, n)
 }
 
-// Ready reports whether the node holds its lease and can take shards. Use it for a readiness probe.
-func (n *Node) Ready() bool { return n.isActive.Load() && n.table.expireIfDue() > 0 }
+// Ready reports whether the node holds its lease, unless it serves nothing and its last attempt has failed.
+func (n *Node) Ready() bool { return n.holdsLease() && (!n.isFailing.Load() || n.table.hasOpenShard()) }
+
+// Proven reports whether the node has opened a shard, or there is none to try. Use it for a readiness probe.
+func (n *Node) Proven() bool { return n.holdsLease() && (n.isProven.Load() || n.table.hasOpenShard()) }
+
+func (n *Node) holdsLease() bool { return n.isActive.Load() && n.table.expireIfDue() > 0 }
 
 // Shard returns the shard of a partition if this node serves it, or else nil. Like [Shard.Owned],
 // it reads the clock.

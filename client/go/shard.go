@@ -20,8 +20,9 @@ var (
 // still serves, calls [Shard.Claim], loads the rest, and calls [Shard.Serve]. Its return releases
 // the shard, and the handlers of one partition never overlap in a node.
 //
-// It must return within one lease after ctx ends, or the node lets its whole lease expire.
+// After [Shard.Claim], it must return within one lease of the end of ctx, or the node lets its whole lease expire.
 // If it returns before ctx ends, the node declines the partition, and other nodes are tried first.
+// A panic on its goroutine has the same effect.
 type Handler func(ctx context.Context, shard *Shard) error
 
 // Shard is one period in which a node prepares and serves a partition.
@@ -39,8 +40,11 @@ type Shard struct {
 	token   int64
 	isReady bool
 	isOpen  bool
-	state   any
-	since   time.Time // the start, the grant or the end of ctx, whichever was last
+	// Claim has succeeded, and the controller has not reported the end of that claim. Only then
+	// must the next owner wait for the handler.
+	blocksRelease bool
+	state         any
+	since         time.Time // the start, the grant or the end of ctx, whichever was last
 }
 
 // Claim asks the previous owner to release the shard, and waits until this node owns it. It fails
@@ -51,7 +55,10 @@ func (s *Shard) Claim() error {
 	case <-s.granted:
 	case <-s.ctx.Done():
 	}
-	s.table.expireIfDue()
+	s.table.mu.Lock()
+	defer s.table.mu.Unlock()
+	s.table.loseAllIfExpired()
+	s.blocksRelease = s.blocksRelease || s.ctx.Err() == nil
 	return context.Cause(s.ctx)
 }
 

@@ -3,8 +3,10 @@ package kvorum
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
@@ -99,6 +101,7 @@ func (t *shardTable) report() *renewal {
 				s.end(ErrShardLost)
 				t.declineOffer(key)
 			}
+		case hasEnded && !s.blocksRelease: // omitting the token releases it
 		case hasEnded && elapsed > t.config.Lease:
 			return nil
 		case hasEnded:
@@ -143,11 +146,14 @@ func (t *shardTable) apply(r *renewal) {
 	}
 	t.renewed = r.sent
 	t.loseAllIfExpired()
-	closing := 0
+	closing, hasEnded := 0, r.unknownTokens()
 	for key, s := range t.running {
 		if cause := causeOfEnd(s.token); cause != nil {
 			s.end(cause)
-			closing++
+			s.blocksRelease = s.blocksRelease && !hasEnded[s.token]
+			if s.blocksRelease {
+				closing++
+			}
 		} else if s.token == 0 && t.offers[key].partitionCount != s.PartitionCount {
 			s.end(ErrShardLost)
 		}
@@ -156,7 +162,7 @@ func (t *shardTable) apply(r *renewal) {
 		t.takeOffer(key)
 	}
 	if closing < len(r.response.RevokedTokens) {
-		t.changed.notify() // a revoked claim has no handler, so it can be released at once
+		t.changed.notify() // no handler uses a revoked claim, so it can be released at once
 	}
 }
 
@@ -182,9 +188,43 @@ func (r *renewal) endedClaims() func(token int64) error {
 	}
 }
 
+// unknownTokens returns the reported claims that the controller no longer holds.
+func (r *renewal) unknownTokens() map[int64]bool {
+	tokens := map[int64]bool{}
+	for _, token := range r.response.RevokedTokens {
+		tokens[token] = true
+	}
+	for _, token := range r.response.ReleasingTokens {
+		delete(tokens, token)
+	}
+	return tokens
+}
+
+// hasOpenShard reports whether the node serves anything.
+func (t *shardTable) hasOpenShard() bool {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for key := range t.running {
+		if t.findOpen(key) != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// handle turns a panic into an error, so that one bad shard does not end every node in turn.
+func (t *shardTable) handle(s *Shard) (err error) {
+	defer func() {
+		if value := recover(); value != nil {
+			err = fmt.Errorf("panic: %v\n%s", value, debug.Stack())
+		}
+	}()
+	return t.handler(s.ctx, s)
+}
+
 func (t *shardTable) run(key partitionKey, s *Shard) {
 	defer t.handlers.Done()
-	err := t.handler(s.ctx, s)
+	err := t.handle(s)
 	if s.ctx.Err() == nil || (err != nil && !errors.Is(err, context.Cause(s.ctx)) && !errors.Is(err, s.ctx.Err())) {
 		t.logger.Error("kvorum: a shard's handler has failed", "topic", key.topic, "partition", key.index, "error", err)
 	}

@@ -55,3 +55,42 @@ func TestALateAnswerDoesNotReviveAClaim(t *testing.T) {
 		t.Fatal("still held:", held)
 	}
 }
+
+// startHandler returns a table that has been granted one shard, for which it runs handler.
+func startHandler(t *testing.T, handler Handler) *shardTable {
+	table := newShardTable(NodeConfig{Lease: time.Hour}, slog.New(slog.DiscardHandler))
+	table.parent, table.handler = context.Background(), handler
+	t.Cleanup(table.close)
+	answer(table, table.report(), firstGrant)
+	return table
+}
+
+func TestAPanicDeclinesTheShard(t *testing.T) {
+	table := startHandler(t, func(context.Context, *Shard) error { panic("an unexpected record") })
+	table.handlers.Wait()
+	if declined := table.report().request.DeclinedTokens; len(declined) != 1 {
+		t.Fatal("declined:", declined)
+	}
+}
+
+func TestARevokedShardIsReleasedAtOnceUnlessItsHandlerHasClaimedIt(t *testing.T) {
+	for _, claims := range []bool{false, true} {
+		isLoading, mayReturn := make(chan error), make(chan struct{})
+		table := startHandler(t, func(_ context.Context, s *Shard) (err error) {
+			if claims {
+				err = s.Claim()
+			}
+			isLoading <- err
+			<-mayReturn
+			return nil
+		})
+		<-isLoading
+		r := table.report()
+		r.response = &v1.ClaimPartitionsResponse{RevokedTokens: []int64{7}, ReleasingTokens: []int64{7}}
+		table.apply(r)
+		if held := table.report().request.HeldTokens; (len(held) == 1) != claims {
+			t.Error("claims:", claims, "held:", held)
+		}
+		close(mayReturn)
+	}
+}
