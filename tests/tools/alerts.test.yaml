@@ -75,6 +75,28 @@ tests:
         eval_time: 8m
         exp_samples: [{labels: '{alertname="KvorumUnservedPartitions"}', value: 1}]
 
+  - name: a shard crashes its nodes and is parked
+    interval: 1m
+    input_series:
+      - *up
+      - *active
+      - {series: 'kvorum_offline_partitions{job="kvorum",instance="a"}', values: '0+0x4 1+0x30'}
+      - {series: 'kvorum_unassigned_partitions{job="kvorum",instance="a"}', values: '0+0x4 1+0x30'}
+      - {series: 'kvorum_unserved_partitions{job="kvorum",instance="a"}', values: '0+0x4 1+0x30'}
+      - {series: 'kvorum_service_unserved_partitions{job="kvorum",instance="a",topic="carts"}', values: '0+0x4 1+0x30'}
+      - {series: 'kvorum_service_unserved_partitions{job="kvorum",instance="a",topic="jobs"}', values: '0+0x35'}
+      - {series: 'kvorum_service_crashes_total{job="kvorum",instance="a",topic="carts"}', values: '0+0x4 5+0x30'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 6m, exp_samples: []}
+      - expr: count by (alertname, topic) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="KvorumNodesCrashing",topic="carts"}', value: 1}
+          - {labels: '{alertname="KvorumUnservedPartitions",topic="carts"}', value: 1}
+      - expr: *firing
+        eval_time: 25m
+        exp_samples: [{labels: '{alertname="KvorumUnservedPartitions"}', value: 1}]
+
   - name: balancing is blocked
     interval: 1m
     input_series:

@@ -61,7 +61,8 @@ groups:
             automatically.
 
       - alert: KvorumOfflinePartitions
-        expr: kvorum_offline_partitions > 0
+        # The next alert covers exclusive topics. A leader of an earlier release lacks the second metric.
+        expr: (kvorum_offline_partitions - kvorum_unassigned_partitions or kvorum_offline_partitions) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -72,14 +73,25 @@ groups:
             permanently lost, the runbook describes an unclean election, which can lose data.
 
       - alert: KvorumUnservedPartitions
-        expr: kvorum_unserved_partitions > 0
+        # The second metric is the fallback for a leader of an earlier release.
+        expr: kvorum_service_unserved_partitions > 0 or ignoring (topic) kvorum_unserved_partitions > 0
         for: 2m
         labels: {severity: critical}
         annotations:
           runbook: docs/operations/troubleshooting.md#kvorumunservedpartitions
-          summary: "{{ $labels.job }}: {{ $value }} partitions have a node that does not serve them"
+          summary: "{{ $labels.job }}: {{ $value }} partitions of the exclusive topic {{ $labels.topic }} are not served"
           description: >-
-            `kvorumctl status` names a partition, its node and its state. Check that node's log.
+            `kvorumctl status` names the partitions, and tells whether they are parked, lack a node or are not open yet.
+
+      - alert: KvorumNodesCrashing
+        expr: increase(kvorum_service_crashes_total[15m]) > 3
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumnodescrashing
+          summary: "{{ $labels.job }}: the nodes of topic {{ $labels.topic }} keep losing their leases"
+          description: >-
+            The active controller's log names the nodes. Check their logs and their exit codes.
 
       - alert: KvorumNoFailureTolerated
         # The second metric is the fallback for a leader of an earlier release.
