@@ -11,6 +11,12 @@ kvorum_binary(kvorum_sim SOURCES ${SIM_SOURCES} ${SIM_KAFKA_SOURCES} ${SIM_SERVI
 target_include_directories(kvorum_sim PRIVATE ${PROJECT_SOURCE_DIR}/client/cpp/include)
 add_dependencies(tested kvorum_sim)
 
+kvorum_test(sim_service_failures_test LABEL sim DEPS kvorum_controller
+            SOURCES failures/failure_cases_test.cc failures/service_process.cc failures/service_world.cc
+                    ${PROJECT_SOURCE_DIR}/client/cpp/src/lease_state.cc
+                    ${PROJECT_SOURCE_DIR}/client/cpp/src/partition_table.cc)
+target_include_directories(sim_service_failures_test PRIVATE ${PROJECT_SOURCE_DIR}/client/cpp/include)
+
 # With a sanitizer or without optimization, a run takes many times as long, so the tests use fewer seeds.
 if(KVORUM_SANITIZE OR CMAKE_BUILD_TYPE STREQUAL "Debug")
   set(few_seeds TRUE)

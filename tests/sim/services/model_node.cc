@@ -105,7 +105,8 @@ void ModelNode::Register() {
   v1::Endpoint& endpoint = *request.add_endpoints();
   endpoint.set_name("SERVICE");
   endpoint.set_host("node");
-  endpoint.set_port(static_cast<uint32_t>(options_.actor));
+  // Some nodes share an identity, either with a node that has ended or with one that still runs.
+  endpoint.set_port(static_cast<uint32_t>(options_.actor % 5 + 1));
   if (!options_.is_released) {
     request.mutable_topics()->Assign(options_.terms.topics.begin(), options_.terms.topics.end());
   }

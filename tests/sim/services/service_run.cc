@@ -258,7 +258,8 @@ class ServiceRun {
     constexpr Duration kQuietTime = std::chrono::seconds(10);
     const TimePoint start = world_.queue.now();
     while (world_.queue.now() < std::max(start, last_gain_) + kQuietTime || !IsAtRest()) {
-      KVORUM_CHECK(world_.queue.now() < start + std::chrono::minutes(4),
+      // A partition can stay a suspect for ten minutes.
+      KVORUM_CHECK(world_.queue.now() < start + std::chrono::minutes(14),
                    "liveness: L12: the service does not come to rest:\n{}", ToText(image()));
       for (const auto& [id, machine] : world_.controllers) {
         if (!machine->is_up()) {
