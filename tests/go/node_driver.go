@@ -155,6 +155,10 @@ func (d *driver) answer(words []string) (result []any) {
 		if d.node.Ready() {
 			return []any{"ready"}
 		}
+	case "proven":
+		if d.node.Proven() {
+			return []any{"proven"}
+		}
 	case "refuse", "hang":
 		d.set(words[0], number(words[1]))
 	case "delay":

@@ -7,6 +7,7 @@ import sys
 import traceback
 from pathlib import Path
 
+import bad_releases
 import disasters
 import layer
 import manifests
@@ -16,8 +17,9 @@ from cluster import KUSTOMIZE, LAYER, MANUAL, Cluster
 from harness import say
 
 SCENARIOS = {scenario.__name__: scenario for scenario in (
-    routine.rollouts, routine.service, routine.securing, routine.membership, disasters.disasters, manifests.adoption,
-    manifests.kustomize, manifests.kafka, layer.layer, layer.layer_with_provider, layer.layer_loses_two_claims)}
+    routine.rollouts, routine.service, bad_releases.bad_releases, routine.securing, routine.membership,
+    disasters.disasters, manifests.adoption, manifests.kustomize, manifests.kafka, layer.layer,
+    layer.layer_with_provider, layer.layer_loses_two_claims)}
 
 
 def main() -> int:

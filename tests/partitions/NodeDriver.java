@@ -140,6 +140,7 @@ public final class NodeDriver {
       case "key" -> List.of(shards.grantFor("shards", words[1].getBytes(StandardCharsets.UTF_8))
           .map(Grant::partition).orElse(-1));
       case "ready" -> shards.isReady() ? List.of("ready") : List.of();
+      case "proven" -> shards.isProven() ? List.of("proven") : List.of();
       case "refuse", "hang", "delay", "block", "unblock" -> configure(words);
       default -> report(words);
     };

@@ -11,7 +11,8 @@ ReplicatedNode for "counters" as broker ID + 100. TRAITS is text that can contai
 Its callbacks print "gained" or "lost" with TOPIC PARTITION TOKEN TIME, where times are nanoseconds of CLOCK_MONOTONIC.
 The Node's other timeouts equal its lease. It answers each of these commands with a line that starts with "=":
 
-    key KEY, ready       the partition that grant_for returns, or -1; "ready" if the Node is
+    key KEY              the partition that grant_for returns, or -1
+    ready, proven        the same word, if the Node is
     owned TOPIC COUNT    the time before the check, and each partition's token or -1
     route KEY            the partition and the address
     epoch, errors        the ReplicatedNode's broker epoch; why the nodes have failed

@@ -112,8 +112,8 @@ class Driver {
       const auto grant = shards_.GrantFor("shards", words.at(1));
       return std::to_string(grant.has_value() ? grant->partition : -1);
     }
-    if (command == "ready") {
-      return shards_.is_ready() ? "ready" : "";
+    if (command == "ready" || command == "proven") {
+      return (command == "ready" ? shards_.is_ready() : shards_.is_proven()) ? command : "";
     }
     if (Configure(words)) {
       return "";

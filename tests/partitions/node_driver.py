@@ -125,6 +125,8 @@ class Driver:
                 return [found.partition if (found := self.shards.grant_for("shards", key)) else -1]
             case ["ready"]:
                 return ["ready"] if self.shards.is_ready else []
+            case ["proven"]:
+                return ["proven"] if self.shards.is_proven else []
             case ["block"]:
                 self.may_close.clear()
             case ["unblock"]:

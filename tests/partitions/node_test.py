@@ -4,6 +4,7 @@
 Usage: node_test.py BIN_DIR cpp|python|java|go
 """
 import random
+import re
 import signal
 import sys
 import unittest
@@ -115,6 +116,18 @@ class NodeTest(Scenario):
         a.ask("refuse", -1)
         self.fleet.await_shares(a)
 
+    def test_a_node_is_proven_only_by_an_open_partition(self):
+        a, b = self.start(LONG_LEASE_S, LONG_LEASE_S, traits="ephemeral")
+        self.assertEqual(b.ask("proven"), ["proven"], "there is no topic")
+        self.quorum.ctl("broker", "drain", b.broker_id())
+        self.fleet.create_shards(2, "--config=levelling.delay.ms=600000")
+        self.fleet.await_shares(a, count=2)
+        b.ask("refuse", 1)
+        self.quorum.ctl("broker", "undrain", b.broker_id())
+        self.until(lambda: not b.ask("proven") and not b.ask("ready"))
+        b.ask("refuse", -1)
+        self.until(lambda: b.ask("proven") and b.ask("ready") and b.owned(count=2))
+
     def test_tokens_rise_across_a_restore(self):
         [a] = self.start(SHORT_LEASE_S, flags=[f"--max-lease-ms={SHORT_LEASE_S * 1000}"])
         self.fleet.create_shards()
@@ -213,7 +226,7 @@ class SlowCallbackTest(Scenario):
         tokens = a.owned()
         b.ask("hang", 1)
         self.quorum.ctl("broker", "undrain", b.broker_id())
-        self.until(lambda: f"Broker {b.broker_id()} failed to open" in self.status())
+        self.until(lambda: "Node node-2 failed to open" in self.status())
         self.quorum.ctl("broker", "drain", b.broker_id())
         self.assertEqual(a.owned(), tokens)
         b.ask("hang", -1)
@@ -233,7 +246,7 @@ class SlowCallbackTest(Scenario):
         [a] = self.start(SHORT_LEASE_S)
         a.ask("hang", 1)
         self.fleet.create_shards()
-        self.until(lambda: 'Partition 1 of topic shards has been in the state "opening" on node-1' in self.status())
+        self.until(lambda: 'Partition 1 of topic shards is in the state "opening" on node-1' in self.status())
         b = self.fleet.add(LANGUAGE, LONG_LEASE_S)
         if LANGUAGE == "go":  # a hung handler blocks no other, so the shares are equal
             self.until(lambda: (len(a.owned()), len(b.owned())) == (2, 3))
@@ -258,9 +271,24 @@ class SlowCallbackTest(Scenario):
         self.fleet.await_shares(a, b)
         self.assertEqual(len(ids | set(self.owners("broker_id"))), 3)
 
+    def test_a_load_for_an_ended_claim_does_not_cost_the_next_lease(self):
+        [a] = self.start(SHORT_LEASE_S, traits="ephemeral concurrent prepares")
+        a.ask("hang", 1)
+        self.fleet.create_shards(2)
+        self.until(lambda: a.owned(count=2))
+        a.link.clear()
+        self.until(lambda: self.owners("token") == ["0", "0"])
+        a.link.set()
+        tokens = self.until(lambda: a.owned(count=2))
+        # Until now, the controller has called the first load's token revoked for more than a lease.
+        self.until(lambda: re.search(r"not been open for \d\d s", self.status()))
+        self.assertEqual(a.owned(count=2), tokens)
+        a.ask("hang", -1)
+        self.fleet.await_shares(a, count=2)
+
     def test_late_answers_count(self):
         [a] = self.start(9, traits="ephemeral")
-        a.relays[0].response_delay_s = 1.7  # the node starts another call after 1.5 s
+        a.relays[0].response_delay_s = 1.7  # at first, the node starts another call after 1.5 s
         self.fleet.create_shards()
         self.fleet.await_shares(a)
 
