@@ -708,6 +708,10 @@ type ClaimPartitionsResponse struct {
 	// an empty list of topics next.
 	IsHandingOver bool `protobuf:"varint,7,opt,name=is_handing_over,json=isHandingOver,proto3" json:"is_handing_over,omitempty"`
 	IsFenced      bool `protobuf:"varint,8,opt,name=is_fenced,json=isFenced,proto3" json:"is_fenced,omitempty"` // the broker keeps its claims, but gets no new ones
+	// True if the node has opened a partition, or there is none that it could try, until it declines
+	// one. Controllers up to release 0.4 omit it.
+	IsProven      *bool `protobuf:"varint,9,opt,name=is_proven,json=isProven,proto3,oneof" json:"is_proven,omitempty"`
+	IsFailing     bool  `protobuf:"varint,10,opt,name=is_failing,json=isFailing,proto3" json:"is_failing,omitempty"` // the node serves nothing, and has declined the last partition that it tried
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -794,6 +798,20 @@ func (x *ClaimPartitionsResponse) GetIsHandingOver() bool {
 func (x *ClaimPartitionsResponse) GetIsFenced() bool {
 	if x != nil {
 		return x.IsFenced
+	}
+	return false
+}
+
+func (x *ClaimPartitionsResponse) GetIsProven() bool {
+	if x != nil && x.IsProven != nil {
+		return *x.IsProven
+	}
+	return false
+}
+
+func (x *ClaimPartitionsResponse) GetIsFailing() bool {
+	if x != nil {
+		return x.IsFailing
 	}
 	return false
 }
@@ -1752,6 +1770,7 @@ type BrokerInfo struct {
 	Topics        []string `protobuf:"bytes,31,rep,name=topics,proto3" json:"topics,omitempty"` // see RegisterBrokerRequest
 	Name          string   `protobuf:"bytes,32,opt,name=name,proto3" json:"name,omitempty"`
 	Ephemeral     bool     `protobuf:"varint,33,opt,name=ephemeral,proto3" json:"ephemeral,omitempty"`
+	ClaimCount    int32    `protobuf:"varint,34,opt,name=claim_count,json=claimCount,proto3" json:"claim_count,omitempty"` // the partitions of exclusive topics that it has not released
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1947,6 +1966,13 @@ func (x *BrokerInfo) GetEphemeral() bool {
 	return false
 }
 
+func (x *BrokerInfo) GetClaimCount() int32 {
+	if x != nil {
+		return x.ClaimCount
+	}
+	return 0
+}
+
 type ListBrokersResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Header        *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
@@ -2122,7 +2148,7 @@ const file_kvorum_v1_broker_proto_rawDesc = "" +
 	"\x0fdeclined_tokens\x18\b \x03(\x03R\x0edeclinedTokens\x121\n" +
 	"\aoptions\x18\t \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\x123\n" +
 	"\bprogress\x18\n" +
-	" \x01(\v2\x17.kvorum.v1.NodeProgressR\bprogress\"\xec\x02\n" +
+	" \x01(\v2\x17.kvorum.v1.NodeProgressR\bprogress\"\xbb\x03\n" +
 	"\x17ClaimPartitionsResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x123\n" +
 	"\agranted\x18\x02 \x03(\v2\x19.kvorum.v1.PartitionClaimR\agranted\x12%\n" +
@@ -2132,7 +2158,13 @@ const file_kvorum_v1_broker_proto_rawDesc = "" +
 	"\x10releasing_tokens\x18\x05 \x03(\x03R\x0freleasingTokens\x123\n" +
 	"\bincoming\x18\x06 \x03(\v2\x17.kvorum.v1.PartitionSetR\bincoming\x12&\n" +
 	"\x0fis_handing_over\x18\a \x01(\bR\risHandingOver\x12\x1b\n" +
-	"\tis_fenced\x18\b \x01(\bR\bisFenced\"\x9e\x01\n" +
+	"\tis_fenced\x18\b \x01(\bR\bisFenced\x12 \n" +
+	"\tis_proven\x18\t \x01(\bH\x00R\bisProven\x88\x01\x01\x12\x1d\n" +
+	"\n" +
+	"is_failing\x18\n" +
+	" \x01(\bR\tisFailingB\f\n" +
+	"\n" +
+	"_is_proven\"\x9e\x01\n" +
 	"\x0fPartitionLogEnd\x12\x19\n" +
 	"\btopic_id\x18\x01 \x01(\fR\atopicId\x12'\n" +
 	"\x0fpartition_index\x18\x02 \x01(\x05R\x0epartitionIndex\x12!\n" +
@@ -2211,7 +2243,7 @@ const file_kvorum_v1_broker_proto_rawDesc = "" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x120\n" +
 	"\aoptions\x18\x02 \x01(\v2\x16.kvorum.v1.ReadOptionsR\aoptions\x12*\n" +
-	"\x04page\x18\x03 \x01(\v2\x16.kvorum.v1.PageRequestR\x04page\"\xad\x06\n" +
+	"\x04page\x18\x03 \x01(\v2\x16.kvorum.v1.PageRequestR\x04page\"\xce\x06\n" +
 	"\n" +
 	"BrokerInfo\x12\x1b\n" +
 	"\tbroker_id\x18\x01 \x01(\x05R\bbrokerId\x12!\n" +
@@ -2237,7 +2269,9 @@ const file_kvorum_v1_broker_proto_rawDesc = "" +
 	"\rearly_fencing\x18\x1e \x01(\tR\fearlyFencing\x12\x16\n" +
 	"\x06topics\x18\x1f \x03(\tR\x06topics\x12\x12\n" +
 	"\x04name\x18  \x01(\tR\x04name\x12\x1c\n" +
-	"\tephemeral\x18! \x01(\bR\tephemeral\"\xa6\x01\n" +
+	"\tephemeral\x18! \x01(\bR\tephemeral\x12\x1f\n" +
+	"\vclaim_count\x18\" \x01(\x05R\n" +
+	"claimCount\"\xa6\x01\n" +
 	"\x13ListBrokersResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12/\n" +
 	"\abrokers\x18\x02 \x03(\v2\x15.kvorum.v1.BrokerInfoR\abrokers\x12+\n" +
@@ -2375,6 +2409,7 @@ func file_kvorum_v1_broker_proto_init() {
 	file_kvorum_v1_access_proto_init()
 	file_kvorum_v1_common_proto_init()
 	file_kvorum_v1_record_proto_init()
+	file_kvorum_v1_broker_proto_msgTypes[8].OneofWrappers = []any{}
 	file_kvorum_v1_broker_proto_msgTypes[12].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -55,7 +55,8 @@ type BrokerServiceClient interface {
 	// request states what the broker holds, so the call is safe to repeat. After OK, the claims that
 	// are not revoked last for at least `lease` from when the request was sent. Call it three times
 	// per lease, and when one of the topics changes. Needs metadata.version 8. For an ephemeral
-	// node, the caller must have registered it, and needs CLUSTER_ACTION on its topics.
+	// node, the caller must have registered it, and needs CLUSTER_ACTION on its topics. A call that is
+	// still queued fails with LIMIT_EXCEEDED when the same node's next call takes its place.
 	ClaimPartitions(ctx context.Context, in *ClaimPartitionsRequest, opts ...grpc.CallOption) (*ClaimPartitionsResponse, error)
 	UnregisterBroker(ctx context.Context, in *UnregisterBrokerRequest, opts ...grpc.CallOption) (*UnregisterBrokerResponse, error)
 	// Moves leadership away from a broker, and keeps leadership and new replicas off it until
@@ -202,7 +203,8 @@ type BrokerServiceServer interface {
 	// request states what the broker holds, so the call is safe to repeat. After OK, the claims that
 	// are not revoked last for at least `lease` from when the request was sent. Call it three times
 	// per lease, and when one of the topics changes. Needs metadata.version 8. For an ephemeral
-	// node, the caller must have registered it, and needs CLUSTER_ACTION on its topics.
+	// node, the caller must have registered it, and needs CLUSTER_ACTION on its topics. A call that is
+	// still queued fails with LIMIT_EXCEEDED when the same node's next call takes its place.
 	ClaimPartitions(context.Context, *ClaimPartitionsRequest) (*ClaimPartitionsResponse, error)
 	UnregisterBroker(context.Context, *UnregisterBrokerRequest) (*UnregisterBrokerResponse, error)
 	// Moves leadership away from a broker, and keeps leadership and new replicas off it until

@@ -250,6 +250,8 @@ const (
 	PartitionOwner_STATE_OPEN        PartitionOwner_State = 5
 	PartitionOwner_STATE_CLOSING     PartitionOwner_State = 6
 	PartitionOwner_STATE_OVER_LIMIT  PartitionOwner_State = 7 // the node has the maximum number of claims
+	PartitionOwner_STATE_PARKED      PartitionOwner_State = 8 // by an operator, or for some minutes because it crashes its nodes
+	PartitionOwner_STATE_SUSPECT     PartitionOwner_State = 9 // nodes have crashed with it, and it waits for one that can try it
 )
 
 // Enum value maps for PartitionOwner_State.
@@ -263,6 +265,8 @@ var (
 		5: "STATE_OPEN",
 		6: "STATE_CLOSING",
 		7: "STATE_OVER_LIMIT",
+		8: "STATE_PARKED",
+		9: "STATE_SUSPECT",
 	}
 	PartitionOwner_State_value = map[string]int32{
 		"STATE_UNSPECIFIED": 0,
@@ -273,6 +277,8 @@ var (
 		"STATE_OPEN":        5,
 		"STATE_CLOSING":     6,
 		"STATE_OVER_LIMIT":  7,
+		"STATE_PARKED":      8,
+		"STATE_SUSPECT":     9,
 	}
 )
 
@@ -1355,7 +1361,7 @@ const file_kvorum_v1_common_proto_rawDesc = "" +
 	"\x05epoch\x18\x01 \x01(\x05R\x05epoch\x12!\n" +
 	"\fstart_offset\x18\x02 \x01(\x03R\vstartOffset\x12\x1d\n" +
 	"\n" +
-	"end_offset\x18\x03 \x01(\x03R\tendOffset\"\xf3\x02\n" +
+	"end_offset\x18\x03 \x01(\x03R\tendOffset\"\x98\x03\n" +
 	"\x0ePartitionOwner\x125\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1f.kvorum.v1.PartitionOwner.StateR\x05state\x12\x1b\n" +
 	"\tbroker_id\x18\x02 \x01(\x05R\bbrokerId\x12\x12\n" +
@@ -1363,7 +1369,7 @@ const file_kvorum_v1_common_proto_rawDesc = "" +
 	"\x05token\x18\x04 \x01(\x03R\x05token\x12\x1d\n" +
 	"\n" +
 	"granted_ms\x18\x05 \x01(\x03R\tgrantedMs\x12\x1b\n" +
-	"\tnext_name\x18\x06 \x01(\tR\bnextName\"\xa6\x01\n" +
+	"\tnext_name\x18\x06 \x01(\tR\bnextName\"\xcb\x01\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10STATE_UNASSIGNED\x10\x01\x12\x11\n" +
@@ -1373,7 +1379,9 @@ const file_kvorum_v1_common_proto_rawDesc = "" +
 	"\n" +
 	"STATE_OPEN\x10\x05\x12\x11\n" +
 	"\rSTATE_CLOSING\x10\x06\x12\x14\n" +
-	"\x10STATE_OVER_LIMIT\x10\a*y\n" +
+	"\x10STATE_OVER_LIMIT\x10\a\x12\x10\n" +
+	"\fSTATE_PARKED\x10\b\x12\x11\n" +
+	"\rSTATE_SUSPECT\x10\t*y\n" +
 	"\x04Wait\x12\x14\n" +
 	"\x10WAIT_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eWAIT_COMMITTED\x10\x01\x12\x17\n" +

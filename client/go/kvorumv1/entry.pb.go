@@ -8,6 +8,7 @@ package kvorumv1
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	durationpb "google.golang.org/protobuf/types/known/durationpb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -20,22 +21,227 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-type Entry struct {
+// The history of a key since it was last created. An entry that was last written below
+// metadata.version 10 counts as created by that write, and its times are 0.
+type EntryStats struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	CreatedVersion int64                  `protobuf:"varint,1,opt,name=created_version,json=createdVersion,proto3" json:"created_version,omitempty"` // the version of the first write
+	WriteCount     int64                  `protobuf:"varint,2,opt,name=write_count,json=writeCount,proto3" json:"write_count,omitempty"`             // 1 after the first write
+	CreatedMs      int64                  `protobuf:"varint,3,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`                // Unix milliseconds, by the leader's wall clock
+	ModifiedMs     int64                  `protobuf:"varint,4,opt,name=modified_ms,json=modifiedMs,proto3" json:"modified_ms,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *EntryStats) Reset() {
+	*x = EntryStats{}
+	mi := &file_kvorum_v1_entry_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EntryStats) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EntryStats) ProtoMessage() {}
+
+func (x *EntryStats) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_entry_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EntryStats.ProtoReflect.Descriptor instead.
+func (*EntryStats) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *EntryStats) GetCreatedVersion() int64 {
+	if x != nil {
+		return x.CreatedVersion
+	}
+	return 0
+}
+
+func (x *EntryStats) GetWriteCount() int64 {
+	if x != nil {
+		return x.WriteCount
+	}
+	return 0
+}
+
+func (x *EntryStats) GetCreatedMs() int64 {
+	if x != nil {
+		return x.CreatedMs
+	}
+	return 0
+}
+
+func (x *EntryStats) GetModifiedMs() int64 {
+	if x != nil {
+		return x.ModifiedMs
+	}
+	return 0
+}
+
+// The keys of one namespace that begin with `prefix` and lie within the bounds. Keys are ordered by
+// their UTF-8 bytes.
+type KeyRange struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`                                  // 1 to 512 bytes of UTF-8 without control characters
-	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`                              // at most 64 KiB
-	Version       int64                  `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`                         // offset of the record that wrote it; grows with every write
-	Namespace     string                 `protobuf:"bytes,4,opt,name=namespace,proto3" json:"namespace,omitempty"`                      // empty: the default one
-	Owner         *EntryOwner            `protobuf:"bytes,5,opt,name=owner,proto3" json:"owner,omitempty"`                              // absent: not owned by a broker
-	SessionId     string                 `protobuf:"bytes,6,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`     // the client session that owns it; empty: none
-	LockNumber    int64                  `protobuf:"varint,7,opt,name=lock_number,json=lockNumber,proto3" json:"lock_number,omitempty"` // not 0: the entry is a lock, which that session holds
+	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Prefix        string                 `protobuf:"bytes,2,opt,name=prefix,proto3" json:"prefix,omitempty"` // empty: all
+	Start         string                 `protobuf:"bytes,3,opt,name=start,proto3" json:"start,omitempty"`   // inclusive; empty: no bound
+	End           string                 `protobuf:"bytes,4,opt,name=end,proto3" json:"end,omitempty"`       // exclusive; empty: no bound
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyRange) Reset() {
+	*x = KeyRange{}
+	mi := &file_kvorum_v1_entry_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyRange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyRange) ProtoMessage() {}
+
+func (x *KeyRange) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_entry_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyRange.ProtoReflect.Descriptor instead.
+func (*KeyRange) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *KeyRange) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *KeyRange) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *KeyRange) GetStart() string {
+	if x != nil {
+		return x.Start
+	}
+	return ""
+}
+
+func (x *KeyRange) GetEnd() string {
+	if x != nil {
+		return x.End
+	}
+	return ""
+}
+
+// Describes what a list has seen. As a precondition, it holds if no entry of the range has been
+// created, changed or deleted since.
+type RangeState struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Range         *KeyRange              `protobuf:"bytes,1,opt,name=range,proto3" json:"range,omitempty"`
+	Position      *Position              `protobuf:"bytes,2,opt,name=position,proto3" json:"position,omitempty"` // of the read
+	Count         int64                  `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`      // of the entries in the range
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RangeState) Reset() {
+	*x = RangeState{}
+	mi := &file_kvorum_v1_entry_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RangeState) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RangeState) ProtoMessage() {}
+
+func (x *RangeState) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_entry_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RangeState.ProtoReflect.Descriptor instead.
+func (*RangeState) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *RangeState) GetRange() *KeyRange {
+	if x != nil {
+		return x.Range
+	}
+	return nil
+}
+
+func (x *RangeState) GetPosition() *Position {
+	if x != nil {
+		return x.Position
+	}
+	return nil
+}
+
+func (x *RangeState) GetCount() int64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+type Entry struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Key        string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`                                  // 1 to 512 bytes of UTF-8 without control characters
+	Value      []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`                              // at most 1,000,000 bytes; 64 KiB for a lock or below metadata.version 10
+	Version    int64                  `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`                         // offset of the record that wrote it; grows with every write
+	Namespace  string                 `protobuf:"bytes,4,opt,name=namespace,proto3" json:"namespace,omitempty"`                      // empty: the default one
+	Owner      *EntryOwner            `protobuf:"bytes,5,opt,name=owner,proto3" json:"owner,omitempty"`                              // absent: not owned by a broker
+	SessionId  string                 `protobuf:"bytes,6,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`     // the client session that owns it; empty: none
+	LockNumber int64                  `protobuf:"varint,7,opt,name=lock_number,json=lockNumber,proto3" json:"lock_number,omitempty"` // not 0: the entry is a lock, which that session holds
+	Stats      *EntryStats            `protobuf:"bytes,8,opt,name=stats,proto3" json:"stats,omitempty"`
+	// The remaining time to live, in whole seconds. Absent if the entry does not expire.
+	ExpiresIn     *durationpb.Duration `protobuf:"bytes,9,opt,name=expires_in,json=expiresIn,proto3" json:"expires_in,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[0]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -47,7 +253,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[0]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -60,7 +266,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{0}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Entry) GetKey() string {
@@ -112,6 +318,20 @@ func (x *Entry) GetLockNumber() int64 {
 	return 0
 }
 
+func (x *Entry) GetStats() *EntryStats {
+	if x != nil {
+		return x.Stats
+	}
+	return nil
+}
+
+func (x *Entry) GetExpiresIn() *durationpb.Duration {
+	if x != nil {
+		return x.ExpiresIn
+	}
+	return nil
+}
+
 type PutEntryRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
@@ -122,9 +342,9 @@ type PutEntryRequest struct {
 	ExpectedVersion *int64        `protobuf:"varint,4,opt,name=expected_version,json=expectedVersion,proto3,oneof" json:"expected_version,omitempty"`
 	Options         *WriteOptions `protobuf:"bytes,5,opt,name=options,proto3" json:"options,omitempty"`
 	// Empty for the default namespace, else 1 to 64 of [A-Za-z0-9._-]. Keys are unique within a
-	// namespace, which exists while it has entries. The limits are 1,000 namespaces, 100,000 entries
-	// and 64 MiB of keys and values per namespace, and 1,000,000 entries and 256 MiB in total.
-	// Exceeding one gives LIMIT_EXCEEDED.
+	// namespace, which exists while it has entries. There can be 1,000 namespaces. By default, each
+	// holds 100,000 entries and 64 MiB of keys and values, and all together 1,000,000 entries and
+	// 256 MiB; see AlterLimits. Exceeding a limit gives LIMIT_EXCEEDED.
 	Namespace string `protobuf:"bytes,6,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	// Makes the entry ephemeral. It is deleted in the commit that fences or unregisters this broker,
 	// or registers it again. The broker must be unfenced and can own at most 1,000 entries. If
@@ -139,7 +359,7 @@ type PutEntryRequest struct {
 
 func (x *PutEntryRequest) Reset() {
 	*x = PutEntryRequest{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[1]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -151,7 +371,7 @@ func (x *PutEntryRequest) String() string {
 func (*PutEntryRequest) ProtoMessage() {}
 
 func (x *PutEntryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[1]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -164,7 +384,7 @@ func (x *PutEntryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutEntryRequest.ProtoReflect.Descriptor instead.
 func (*PutEntryRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{1}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *PutEntryRequest) GetClusterId() string {
@@ -227,13 +447,14 @@ type PutEntryResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Header        *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
 	Version       int64                  `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
+	Stats         *EntryStats            `protobuf:"bytes,3,opt,name=stats,proto3" json:"stats,omitempty"` // absent below metadata.version 10
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PutEntryResponse) Reset() {
 	*x = PutEntryResponse{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[2]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -245,7 +466,7 @@ func (x *PutEntryResponse) String() string {
 func (*PutEntryResponse) ProtoMessage() {}
 
 func (x *PutEntryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[2]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -258,7 +479,7 @@ func (x *PutEntryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutEntryResponse.ProtoReflect.Descriptor instead.
 func (*PutEntryResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{2}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *PutEntryResponse) GetHeader() *ResponseHeader {
@@ -275,6 +496,169 @@ func (x *PutEntryResponse) GetVersion() int64 {
 	return 0
 }
 
+func (x *PutEntryResponse) GetStats() *EntryStats {
+	if x != nil {
+		return x.Stats
+	}
+	return nil
+}
+
+type PutExpiringEntryRequest struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// As in PutEntryRequest.
+	Namespace       string `protobuf:"bytes,2,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Key             string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	Value           []byte `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`
+	ExpectedVersion *int64 `protobuf:"varint,5,opt,name=expected_version,json=expectedVersion,proto3,oneof" json:"expected_version,omitempty"`
+	// Positive, at most ten years, and rounded up to whole seconds. The entry lasts at least this
+	// long. The time does not pass while there is no leader, or after a restore until the cluster is
+	// resumed.
+	Ttl           *durationpb.Duration `protobuf:"bytes,6,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	Options       *WriteOptions        `protobuf:"bytes,7,opt,name=options,proto3" json:"options,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PutExpiringEntryRequest) Reset() {
+	*x = PutExpiringEntryRequest{}
+	mi := &file_kvorum_v1_entry_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutExpiringEntryRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutExpiringEntryRequest) ProtoMessage() {}
+
+func (x *PutExpiringEntryRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_entry_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutExpiringEntryRequest.ProtoReflect.Descriptor instead.
+func (*PutExpiringEntryRequest) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *PutExpiringEntryRequest) GetClusterId() string {
+	if x != nil {
+		return x.ClusterId
+	}
+	return ""
+}
+
+func (x *PutExpiringEntryRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *PutExpiringEntryRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *PutExpiringEntryRequest) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *PutExpiringEntryRequest) GetExpectedVersion() int64 {
+	if x != nil && x.ExpectedVersion != nil {
+		return *x.ExpectedVersion
+	}
+	return 0
+}
+
+func (x *PutExpiringEntryRequest) GetTtl() *durationpb.Duration {
+	if x != nil {
+		return x.Ttl
+	}
+	return nil
+}
+
+func (x *PutExpiringEntryRequest) GetOptions() *WriteOptions {
+	if x != nil {
+		return x.Options
+	}
+	return nil
+}
+
+type PutExpiringEntryResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Header        *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	Version       int64                  `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
+	Stats         *EntryStats            `protobuf:"bytes,3,opt,name=stats,proto3" json:"stats,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PutExpiringEntryResponse) Reset() {
+	*x = PutExpiringEntryResponse{}
+	mi := &file_kvorum_v1_entry_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutExpiringEntryResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutExpiringEntryResponse) ProtoMessage() {}
+
+func (x *PutExpiringEntryResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_entry_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutExpiringEntryResponse.ProtoReflect.Descriptor instead.
+func (*PutExpiringEntryResponse) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *PutExpiringEntryResponse) GetHeader() *ResponseHeader {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *PutExpiringEntryResponse) GetVersion() int64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *PutExpiringEntryResponse) GetStats() *EntryStats {
+	if x != nil {
+		return x.Stats
+	}
+	return nil
+}
+
 type GetEntryRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId     string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
@@ -287,7 +671,7 @@ type GetEntryRequest struct {
 
 func (x *GetEntryRequest) Reset() {
 	*x = GetEntryRequest{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[3]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -299,7 +683,7 @@ func (x *GetEntryRequest) String() string {
 func (*GetEntryRequest) ProtoMessage() {}
 
 func (x *GetEntryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[3]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -312,7 +696,7 @@ func (x *GetEntryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEntryRequest.ProtoReflect.Descriptor instead.
 func (*GetEntryRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{3}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetEntryRequest) GetClusterId() string {
@@ -353,7 +737,7 @@ type GetEntryResponse struct {
 
 func (x *GetEntryResponse) Reset() {
 	*x = GetEntryResponse{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[4]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -365,7 +749,7 @@ func (x *GetEntryResponse) String() string {
 func (*GetEntryResponse) ProtoMessage() {}
 
 func (x *GetEntryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[4]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -378,7 +762,7 @@ func (x *GetEntryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEntryResponse.ProtoReflect.Descriptor instead.
 func (*GetEntryResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{4}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *GetEntryResponse) GetHeader() *ResponseHeader {
@@ -391,6 +775,179 @@ func (x *GetEntryResponse) GetHeader() *ResponseHeader {
 func (x *GetEntryResponse) GetEntry() *Entry {
 	if x != nil {
 		return x.Entry
+	}
+	return nil
+}
+
+type EntryKey struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Key           string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EntryKey) Reset() {
+	*x = EntryKey{}
+	mi := &file_kvorum_v1_entry_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EntryKey) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EntryKey) ProtoMessage() {}
+
+func (x *EntryKey) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_entry_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EntryKey.ProtoReflect.Descriptor instead.
+func (*EntryKey) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *EntryKey) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *EntryKey) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+type GetEntriesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	ClusterId     string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	Names         []*EntryKey            `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"` // 1 to 1,000; a name may be repeated
+	Options       *ReadOptions           `protobuf:"bytes,3,opt,name=options,proto3" json:"options,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetEntriesRequest) Reset() {
+	*x = GetEntriesRequest{}
+	mi := &file_kvorum_v1_entry_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetEntriesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetEntriesRequest) ProtoMessage() {}
+
+func (x *GetEntriesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_entry_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetEntriesRequest.ProtoReflect.Descriptor instead.
+func (*GetEntriesRequest) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *GetEntriesRequest) GetClusterId() string {
+	if x != nil {
+		return x.ClusterId
+	}
+	return ""
+}
+
+func (x *GetEntriesRequest) GetNames() []*EntryKey {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
+func (x *GetEntriesRequest) GetOptions() *ReadOptions {
+	if x != nil {
+		return x.Options
+	}
+	return nil
+}
+
+type GetEntriesResponse struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Header *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	// In the order of the request. The results end at 1 MiB, but there is at least one.
+	Results       []*GetEntriesResponse_Result `protobuf:"bytes,2,rep,name=results,proto3" json:"results,omitempty"`
+	Unread        []*EntryKey                  `protobuf:"bytes,3,rep,name=unread,proto3" json:"unread,omitempty"` // the remaining names
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetEntriesResponse) Reset() {
+	*x = GetEntriesResponse{}
+	mi := &file_kvorum_v1_entry_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetEntriesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetEntriesResponse) ProtoMessage() {}
+
+func (x *GetEntriesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_entry_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetEntriesResponse.ProtoReflect.Descriptor instead.
+func (*GetEntriesResponse) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *GetEntriesResponse) GetHeader() *ResponseHeader {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *GetEntriesResponse) GetResults() []*GetEntriesResponse_Result {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
+func (x *GetEntriesResponse) GetUnread() []*EntryKey {
+	if x != nil {
+		return x.Unread
 	}
 	return nil
 }
@@ -408,7 +965,7 @@ type DeleteEntryRequest struct {
 
 func (x *DeleteEntryRequest) Reset() {
 	*x = DeleteEntryRequest{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[5]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -420,7 +977,7 @@ func (x *DeleteEntryRequest) String() string {
 func (*DeleteEntryRequest) ProtoMessage() {}
 
 func (x *DeleteEntryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[5]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -433,7 +990,7 @@ func (x *DeleteEntryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteEntryRequest.ProtoReflect.Descriptor instead.
 func (*DeleteEntryRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{5}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DeleteEntryRequest) GetClusterId() string {
@@ -480,7 +1037,7 @@ type DeleteEntryResponse struct {
 
 func (x *DeleteEntryResponse) Reset() {
 	*x = DeleteEntryResponse{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[6]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -492,7 +1049,7 @@ func (x *DeleteEntryResponse) String() string {
 func (*DeleteEntryResponse) ProtoMessage() {}
 
 func (x *DeleteEntryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[6]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -505,7 +1062,7 @@ func (x *DeleteEntryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteEntryResponse.ProtoReflect.Descriptor instead.
 func (*DeleteEntryResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{6}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *DeleteEntryResponse) GetHeader() *ResponseHeader {
@@ -513,6 +1070,236 @@ func (x *DeleteEntryResponse) GetHeader() *ResponseHeader {
 		return x.Header
 	}
 	return nil
+}
+
+// Set either `range` or `names`.
+type DeleteEntriesRequest struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// Deletes all entries of the range except locks. Needs DELETE on the range's whole prefix.
+	Range *KeyRange `protobuf:"bytes,2,opt,name=range,proto3" json:"range,omitempty"`
+	// Deletes those of at most 1,000 keys that exist. A lock among them gives ENTRY_LOCKED.
+	Names         []*EntryKey   `protobuf:"bytes,3,rep,name=names,proto3" json:"names,omitempty"`
+	Options       *WriteOptions `protobuf:"bytes,4,opt,name=options,proto3" json:"options,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteEntriesRequest) Reset() {
+	*x = DeleteEntriesRequest{}
+	mi := &file_kvorum_v1_entry_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteEntriesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteEntriesRequest) ProtoMessage() {}
+
+func (x *DeleteEntriesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_entry_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteEntriesRequest.ProtoReflect.Descriptor instead.
+func (*DeleteEntriesRequest) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *DeleteEntriesRequest) GetClusterId() string {
+	if x != nil {
+		return x.ClusterId
+	}
+	return ""
+}
+
+func (x *DeleteEntriesRequest) GetRange() *KeyRange {
+	if x != nil {
+		return x.Range
+	}
+	return nil
+}
+
+func (x *DeleteEntriesRequest) GetNames() []*EntryKey {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
+func (x *DeleteEntriesRequest) GetOptions() *WriteOptions {
+	if x != nil {
+		return x.Options
+	}
+	return nil
+}
+
+type DeleteEntriesResponse struct {
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Header           *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	DeletedCount     int64                  `protobuf:"varint,2,opt,name=deleted_count,json=deletedCount,proto3" json:"deleted_count,omitempty"`
+	SkippedLockCount int64                  `protobuf:"varint,3,opt,name=skipped_lock_count,json=skippedLockCount,proto3" json:"skipped_lock_count,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *DeleteEntriesResponse) Reset() {
+	*x = DeleteEntriesResponse{}
+	mi := &file_kvorum_v1_entry_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteEntriesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteEntriesResponse) ProtoMessage() {}
+
+func (x *DeleteEntriesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_entry_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteEntriesResponse.ProtoReflect.Descriptor instead.
+func (*DeleteEntriesResponse) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *DeleteEntriesResponse) GetHeader() *ResponseHeader {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *DeleteEntriesResponse) GetDeletedCount() int64 {
+	if x != nil {
+		return x.DeletedCount
+	}
+	return 0
+}
+
+func (x *DeleteEntriesResponse) GetSkippedLockCount() int64 {
+	if x != nil {
+		return x.SkippedLockCount
+	}
+	return 0
+}
+
+// Narrows and shapes a list of entries.
+type ListSelection struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Start string                 `protobuf:"bytes,1,opt,name=start,proto3" json:"start,omitempty"` // as in KeyRange
+	End   string                 `protobuf:"bytes,2,opt,name=end,proto3" json:"end,omitempty"`
+	// Continues a list after this item in the list's direction; see ListEntriesResponse.next_after.
+	After string `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	// If 1 to 10,000, the response has at most this many items and is not followed by pages, so the
+	// controller keeps no state for it. Leave `page` unset.
+	Limit   int32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	Reverse bool  `protobuf:"varint,5,opt,name=reverse,proto3" json:"reverse,omitempty"`
+	// Keys that contain the delimiter after the prefix are folded into `prefixes`, like directories.
+	Delimiter string `protobuf:"bytes,6,opt,name=delimiter,proto3" json:"delimiter,omitempty"`
+	// Returns only `count`, and needs only DESCRIBE. The default page counts 100,000 entries, or
+	// 10,000 items with a delimiter, so add up the counts of all pages.
+	CountOnly     bool `protobuf:"varint,7,opt,name=count_only,json=countOnly,proto3" json:"count_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListSelection) Reset() {
+	*x = ListSelection{}
+	mi := &file_kvorum_v1_entry_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListSelection) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListSelection) ProtoMessage() {}
+
+func (x *ListSelection) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_entry_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListSelection.ProtoReflect.Descriptor instead.
+func (*ListSelection) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *ListSelection) GetStart() string {
+	if x != nil {
+		return x.Start
+	}
+	return ""
+}
+
+func (x *ListSelection) GetEnd() string {
+	if x != nil {
+		return x.End
+	}
+	return ""
+}
+
+func (x *ListSelection) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *ListSelection) GetLimit() int32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *ListSelection) GetReverse() bool {
+	if x != nil {
+		return x.Reverse
+	}
+	return false
+}
+
+func (x *ListSelection) GetDelimiter() string {
+	if x != nil {
+		return x.Delimiter
+	}
+	return ""
+}
+
+func (x *ListSelection) GetCountOnly() bool {
+	if x != nil {
+		return x.CountOnly
+	}
+	return false
 }
 
 type ListEntriesRequest struct {
@@ -523,13 +1310,14 @@ type ListEntriesRequest struct {
 	Page          *PageRequest           `protobuf:"bytes,4,opt,name=page,proto3" json:"page,omitempty"`
 	KeysOnly      bool                   `protobuf:"varint,5,opt,name=keys_only,json=keysOnly,proto3" json:"keys_only,omitempty"`
 	Namespace     string                 `protobuf:"bytes,6,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Selection     *ListSelection         `protobuf:"bytes,7,opt,name=selection,proto3" json:"selection,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListEntriesRequest) Reset() {
 	*x = ListEntriesRequest{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[7]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -541,7 +1329,7 @@ func (x *ListEntriesRequest) String() string {
 func (*ListEntriesRequest) ProtoMessage() {}
 
 func (x *ListEntriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[7]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -554,7 +1342,7 @@ func (x *ListEntriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEntriesRequest.ProtoReflect.Descriptor instead.
 func (*ListEntriesRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{7}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListEntriesRequest) GetClusterId() string {
@@ -599,18 +1387,36 @@ func (x *ListEntriesRequest) GetNamespace() string {
 	return ""
 }
 
+func (x *ListEntriesRequest) GetSelection() *ListSelection {
+	if x != nil {
+		return x.Selection
+	}
+	return nil
+}
+
 type ListEntriesResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Header        *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
-	Entries       []*Entry               `protobuf:"bytes,2,rep,name=entries,proto3" json:"entries,omitempty"` // by key
-	Page          *PageResponse          `protobuf:"bytes,3,opt,name=page,proto3" json:"page,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Header  *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	Entries []*Entry               `protobuf:"bytes,2,rep,name=entries,proto3" json:"entries,omitempty"` // by key
+	Page    *PageResponse          `protobuf:"bytes,3,opt,name=page,proto3" json:"page,omitempty"`
+	// The request's selection. It is absent if the controller is too old to apply it, and the rest of
+	// the response must then be discarded.
+	Selection *ListSelection `protobuf:"bytes,4,opt,name=selection,proto3" json:"selection,omitempty"`
+	// The folded keys, each up to and including the delimiter. Each has at least one visible entry.
+	Prefixes []string `protobuf:"bytes,5,rep,name=prefixes,proto3" json:"prefixes,omitempty"`
+	Count    int64    `protobuf:"varint,6,opt,name=count,proto3" json:"count,omitempty"` // of the entries and prefixes on this page
+	// The last item, if a list with a limit has more. Such a list also stops at 1 MiB.
+	NextAfter string `protobuf:"bytes,7,opt,name=next_after,json=nextAfter,proto3" json:"next_after,omitempty"`
+	// For Precondition.range. It covers this page, so it ends at the last key if more follow. Absent
+	// with a delimiter, or if the caller may not see the whole prefix.
+	State         *RangeState `protobuf:"bytes,8,opt,name=state,proto3" json:"state,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListEntriesResponse) Reset() {
 	*x = ListEntriesResponse{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[8]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -622,7 +1428,7 @@ func (x *ListEntriesResponse) String() string {
 func (*ListEntriesResponse) ProtoMessage() {}
 
 func (x *ListEntriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[8]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -635,7 +1441,7 @@ func (x *ListEntriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEntriesResponse.ProtoReflect.Descriptor instead.
 func (*ListEntriesResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{8}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListEntriesResponse) GetHeader() *ResponseHeader {
@@ -659,6 +1465,41 @@ func (x *ListEntriesResponse) GetPage() *PageResponse {
 	return nil
 }
 
+func (x *ListEntriesResponse) GetSelection() *ListSelection {
+	if x != nil {
+		return x.Selection
+	}
+	return nil
+}
+
+func (x *ListEntriesResponse) GetPrefixes() []string {
+	if x != nil {
+		return x.Prefixes
+	}
+	return nil
+}
+
+func (x *ListEntriesResponse) GetCount() int64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *ListEntriesResponse) GetNextAfter() string {
+	if x != nil {
+		return x.NextAfter
+	}
+	return ""
+}
+
+func (x *ListEntriesResponse) GetState() *RangeState {
+	if x != nil {
+		return x.State
+	}
+	return nil
+}
+
 type ListEntryNamespacesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId     string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
@@ -670,7 +1511,7 @@ type ListEntryNamespacesRequest struct {
 
 func (x *ListEntryNamespacesRequest) Reset() {
 	*x = ListEntryNamespacesRequest{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[9]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -682,7 +1523,7 @@ func (x *ListEntryNamespacesRequest) String() string {
 func (*ListEntryNamespacesRequest) ProtoMessage() {}
 
 func (x *ListEntryNamespacesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[9]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -695,7 +1536,7 @@ func (x *ListEntryNamespacesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEntryNamespacesRequest.ProtoReflect.Descriptor instead.
 func (*ListEntryNamespacesRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{9}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ListEntryNamespacesRequest) GetClusterId() string {
@@ -720,17 +1561,20 @@ func (x *ListEntryNamespacesRequest) GetPage() *PageRequest {
 }
 
 type ListEntryNamespacesResponse struct {
-	state         protoimpl.MessageState                   `protogen:"open.v1"`
-	Header        *ResponseHeader                          `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
-	Namespaces    []*ListEntryNamespacesResponse_Namespace `protobuf:"bytes,2,rep,name=namespaces,proto3" json:"namespaces,omitempty"` // by name; those that have entries
-	Page          *PageResponse                            `protobuf:"bytes,3,opt,name=page,proto3" json:"page,omitempty"`
+	state      protoimpl.MessageState                   `protogen:"open.v1"`
+	Header     *ResponseHeader                          `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	Namespaces []*ListEntryNamespacesResponse_Namespace `protobuf:"bytes,2,rep,name=namespaces,proto3" json:"namespaces,omitempty"` // by name; those that have entries
+	Page       *PageResponse                            `protobuf:"bytes,3,opt,name=page,proto3" json:"page,omitempty"`
+	// These are set on the first page, if the caller may describe all entries.
+	Store         *ListEntryNamespacesResponse_Namespace `protobuf:"bytes,4,opt,name=store,proto3" json:"store,omitempty"`   // all namespaces together; it has no name
+	Limits        []*EntryLimitsRecord                   `protobuf:"bytes,5,rep,name=limits,proto3" json:"limits,omitempty"` // those that were changed with AlterLimits
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListEntryNamespacesResponse) Reset() {
 	*x = ListEntryNamespacesResponse{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[10]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -742,7 +1586,7 @@ func (x *ListEntryNamespacesResponse) String() string {
 func (*ListEntryNamespacesResponse) ProtoMessage() {}
 
 func (x *ListEntryNamespacesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[10]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -755,7 +1599,7 @@ func (x *ListEntryNamespacesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEntryNamespacesResponse.ProtoReflect.Descriptor instead.
 func (*ListEntryNamespacesResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{10}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ListEntryNamespacesResponse) GetHeader() *ResponseHeader {
@@ -779,18 +1623,231 @@ func (x *ListEntryNamespacesResponse) GetPage() *PageResponse {
 	return nil
 }
 
+func (x *ListEntryNamespacesResponse) GetStore() *ListEntryNamespacesResponse_Namespace {
+	if x != nil {
+		return x.Store
+	}
+	return nil
+}
+
+func (x *ListEntryNamespacesResponse) GetLimits() []*EntryLimitsRecord {
+	if x != nil {
+		return x.Limits
+	}
+	return nil
+}
+
+type AlterEntryLimitsRequest struct {
+	state     protoimpl.MessageState  `protogen:"open.v1"`
+	ClusterId string                  `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	Scope     EntryLimitsRecord_Scope `protobuf:"varint,2,opt,name=scope,proto3,enum=kvorum.v1.EntryLimitsRecord_Scope" json:"scope,omitempty"`
+	Namespace string                  `protobuf:"bytes,3,opt,name=namespace,proto3" json:"namespace,omitempty"` // with SCOPE_NAMESPACE
+	// An absent limit is unchanged, and 0 restores its default. Set at least one.
+	MaxEntryCount *int64        `protobuf:"varint,4,opt,name=max_entry_count,json=maxEntryCount,proto3,oneof" json:"max_entry_count,omitempty"`
+	MaxSizeBytes  *int64        `protobuf:"varint,5,opt,name=max_size_bytes,json=maxSizeBytes,proto3,oneof" json:"max_size_bytes,omitempty"`
+	Options       *WriteOptions `protobuf:"bytes,6,opt,name=options,proto3" json:"options,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AlterEntryLimitsRequest) Reset() {
+	*x = AlterEntryLimitsRequest{}
+	mi := &file_kvorum_v1_entry_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AlterEntryLimitsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AlterEntryLimitsRequest) ProtoMessage() {}
+
+func (x *AlterEntryLimitsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_entry_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AlterEntryLimitsRequest.ProtoReflect.Descriptor instead.
+func (*AlterEntryLimitsRequest) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *AlterEntryLimitsRequest) GetClusterId() string {
+	if x != nil {
+		return x.ClusterId
+	}
+	return ""
+}
+
+func (x *AlterEntryLimitsRequest) GetScope() EntryLimitsRecord_Scope {
+	if x != nil {
+		return x.Scope
+	}
+	return EntryLimitsRecord_SCOPE_UNSPECIFIED
+}
+
+func (x *AlterEntryLimitsRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *AlterEntryLimitsRequest) GetMaxEntryCount() int64 {
+	if x != nil && x.MaxEntryCount != nil {
+		return *x.MaxEntryCount
+	}
+	return 0
+}
+
+func (x *AlterEntryLimitsRequest) GetMaxSizeBytes() int64 {
+	if x != nil && x.MaxSizeBytes != nil {
+		return *x.MaxSizeBytes
+	}
+	return 0
+}
+
+func (x *AlterEntryLimitsRequest) GetOptions() *WriteOptions {
+	if x != nil {
+		return x.Options
+	}
+	return nil
+}
+
+type AlterEntryLimitsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Header        *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	MaxEntryCount int64                  `protobuf:"varint,2,opt,name=max_entry_count,json=maxEntryCount,proto3" json:"max_entry_count,omitempty"` // the limits now in effect for the scope
+	MaxSizeBytes  int64                  `protobuf:"varint,3,opt,name=max_size_bytes,json=maxSizeBytes,proto3" json:"max_size_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AlterEntryLimitsResponse) Reset() {
+	*x = AlterEntryLimitsResponse{}
+	mi := &file_kvorum_v1_entry_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AlterEntryLimitsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AlterEntryLimitsResponse) ProtoMessage() {}
+
+func (x *AlterEntryLimitsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_entry_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AlterEntryLimitsResponse.ProtoReflect.Descriptor instead.
+func (*AlterEntryLimitsResponse) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *AlterEntryLimitsResponse) GetHeader() *ResponseHeader {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *AlterEntryLimitsResponse) GetMaxEntryCount() int64 {
+	if x != nil {
+		return x.MaxEntryCount
+	}
+	return 0
+}
+
+func (x *AlterEntryLimitsResponse) GetMaxSizeBytes() int64 {
+	if x != nil {
+		return x.MaxSizeBytes
+	}
+	return 0
+}
+
+type GetEntriesResponse_Result struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Status        *ItemStatus            `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"` // the error that Get would return, such as UNKNOWN_KEY; absent: OK
+	Entry         *Entry                 `protobuf:"bytes,2,opt,name=entry,proto3" json:"entry,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetEntriesResponse_Result) Reset() {
+	*x = GetEntriesResponse_Result{}
+	mi := &file_kvorum_v1_entry_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetEntriesResponse_Result) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetEntriesResponse_Result) ProtoMessage() {}
+
+func (x *GetEntriesResponse_Result) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_entry_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetEntriesResponse_Result.ProtoReflect.Descriptor instead.
+func (*GetEntriesResponse_Result) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{12, 0}
+}
+
+func (x *GetEntriesResponse_Result) GetStatus() *ItemStatus {
+	if x != nil {
+		return x.Status
+	}
+	return nil
+}
+
+func (x *GetEntriesResponse_Result) GetEntry() *Entry {
+	if x != nil {
+		return x.Entry
+	}
+	return nil
+}
+
 type ListEntryNamespacesResponse_Namespace struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // empty: the default one, listed under "(default)" by tools
 	EntryCount    int64                  `protobuf:"varint,2,opt,name=entry_count,json=entryCount,proto3" json:"entry_count,omitempty"`
-	SizeBytes     int64                  `protobuf:"varint,3,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"` // of keys and values
+	SizeBytes     int64                  `protobuf:"varint,3,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`               // of keys and values
+	MaxEntryCount int64                  `protobuf:"varint,4,opt,name=max_entry_count,json=maxEntryCount,proto3" json:"max_entry_count,omitempty"` // the limits in effect
+	MaxSizeBytes  int64                  `protobuf:"varint,5,opt,name=max_size_bytes,json=maxSizeBytes,proto3" json:"max_size_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListEntryNamespacesResponse_Namespace) Reset() {
 	*x = ListEntryNamespacesResponse_Namespace{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[11]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -802,7 +1859,7 @@ func (x *ListEntryNamespacesResponse_Namespace) String() string {
 func (*ListEntryNamespacesResponse_Namespace) ProtoMessage() {}
 
 func (x *ListEntryNamespacesResponse_Namespace) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[11]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -815,7 +1872,7 @@ func (x *ListEntryNamespacesResponse_Namespace) ProtoReflect() protoreflect.Mess
 
 // Deprecated: Use ListEntryNamespacesResponse_Namespace.ProtoReflect.Descriptor instead.
 func (*ListEntryNamespacesResponse_Namespace) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{10, 0}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{21, 0}
 }
 
 func (x *ListEntryNamespacesResponse_Namespace) GetName() string {
@@ -839,11 +1896,44 @@ func (x *ListEntryNamespacesResponse_Namespace) GetSizeBytes() int64 {
 	return 0
 }
 
+func (x *ListEntryNamespacesResponse_Namespace) GetMaxEntryCount() int64 {
+	if x != nil {
+		return x.MaxEntryCount
+	}
+	return 0
+}
+
+func (x *ListEntryNamespacesResponse_Namespace) GetMaxSizeBytes() int64 {
+	if x != nil {
+		return x.MaxSizeBytes
+	}
+	return 0
+}
+
 var File_kvorum_v1_entry_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_entry_proto_rawDesc = "" +
 	"\n" +
-	"\x15kvorum/v1/entry.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\"\xd4\x01\n" +
+	"\x15kvorum/v1/entry.proto\x12\tkvorum.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\"\x96\x01\n" +
+	"\n" +
+	"EntryStats\x12'\n" +
+	"\x0fcreated_version\x18\x01 \x01(\x03R\x0ecreatedVersion\x12\x1f\n" +
+	"\vwrite_count\x18\x02 \x01(\x03R\n" +
+	"writeCount\x12\x1d\n" +
+	"\n" +
+	"created_ms\x18\x03 \x01(\x03R\tcreatedMs\x12\x1f\n" +
+	"\vmodified_ms\x18\x04 \x01(\x03R\n" +
+	"modifiedMs\"h\n" +
+	"\bKeyRange\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x16\n" +
+	"\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x14\n" +
+	"\x05start\x18\x03 \x01(\tR\x05start\x12\x10\n" +
+	"\x03end\x18\x04 \x01(\tR\x03end\"~\n" +
+	"\n" +
+	"RangeState\x12)\n" +
+	"\x05range\x18\x01 \x01(\v2\x13.kvorum.v1.KeyRangeR\x05range\x12/\n" +
+	"\bposition\x18\x02 \x01(\v2\x13.kvorum.v1.PositionR\bposition\x12\x14\n" +
+	"\x05count\x18\x03 \x01(\x03R\x05count\"\xbb\x02\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +
@@ -853,7 +1943,10 @@ const file_kvorum_v1_entry_proto_rawDesc = "" +
 	"\n" +
 	"session_id\x18\x06 \x01(\tR\tsessionId\x12\x1f\n" +
 	"\vlock_number\x18\a \x01(\x03R\n" +
-	"lockNumber\"\xba\x02\n" +
+	"lockNumber\x12+\n" +
+	"\x05stats\x18\b \x01(\v2\x15.kvorum.v1.EntryStatsR\x05stats\x128\n" +
+	"\n" +
+	"expires_in\x18\t \x01(\v2\x19.google.protobuf.DurationR\texpiresIn\"\xba\x02\n" +
 	"\x0fPutEntryRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x10\n" +
@@ -865,10 +1958,25 @@ const file_kvorum_v1_entry_proto_rawDesc = "" +
 	"\x05owner\x18\a \x01(\v2\x15.kvorum.v1.EntryOwnerR\x05owner\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\b \x01(\tR\tsessionIdB\x13\n" +
-	"\x11_expected_version\"_\n" +
+	"\x11_expected_version\"\x8c\x01\n" +
 	"\x10PutEntryResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12\x18\n" +
-	"\aversion\x18\x02 \x01(\x03R\aversion\"\x92\x01\n" +
+	"\aversion\x18\x02 \x01(\x03R\aversion\x12+\n" +
+	"\x05stats\x18\x03 \x01(\v2\x15.kvorum.v1.EntryStatsR\x05stats\"\xa3\x02\n" +
+	"\x17PutExpiringEntryRequest\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x1c\n" +
+	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x10\n" +
+	"\x03key\x18\x03 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x04 \x01(\fR\x05value\x12.\n" +
+	"\x10expected_version\x18\x05 \x01(\x03H\x00R\x0fexpectedVersion\x88\x01\x01\x12+\n" +
+	"\x03ttl\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x121\n" +
+	"\aoptions\x18\a \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptionsB\x13\n" +
+	"\x11_expected_version\"\x94\x01\n" +
+	"\x18PutExpiringEntryResponse\x121\n" +
+	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\x03R\aversion\x12+\n" +
+	"\x05stats\x18\x03 \x01(\v2\x15.kvorum.v1.EntryStatsR\x05stats\"\x92\x01\n" +
 	"\x0fGetEntryRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x10\n" +
@@ -877,6 +1985,21 @@ const file_kvorum_v1_entry_proto_rawDesc = "" +
 	"\tnamespace\x18\x04 \x01(\tR\tnamespace\"m\n" +
 	"\x10GetEntryResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12&\n" +
+	"\x05entry\x18\x02 \x01(\v2\x10.kvorum.v1.EntryR\x05entry\":\n" +
+	"\bEntryKey\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\"\x8f\x01\n" +
+	"\x11GetEntriesRequest\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12)\n" +
+	"\x05names\x18\x02 \x03(\v2\x13.kvorum.v1.EntryKeyR\x05names\x120\n" +
+	"\aoptions\x18\x03 \x01(\v2\x16.kvorum.v1.ReadOptionsR\aoptions\"\x95\x02\n" +
+	"\x12GetEntriesResponse\x121\n" +
+	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12>\n" +
+	"\aresults\x18\x02 \x03(\v2$.kvorum.v1.GetEntriesResponse.ResultR\aresults\x12+\n" +
+	"\x06unread\x18\x03 \x03(\v2\x13.kvorum.v1.EntryKeyR\x06unread\x1a_\n" +
+	"\x06Result\x12-\n" +
+	"\x06status\x18\x01 \x01(\v2\x15.kvorum.v1.ItemStatusR\x06status\x12&\n" +
 	"\x05entry\x18\x02 \x01(\v2\x10.kvorum.v1.EntryR\x05entry\"\xdb\x01\n" +
 	"\x12DeleteEntryRequest\x12\x1d\n" +
 	"\n" +
@@ -887,7 +2010,26 @@ const file_kvorum_v1_entry_proto_rawDesc = "" +
 	"\tnamespace\x18\x05 \x01(\tR\tnamespaceB\x13\n" +
 	"\x11_expected_version\"H\n" +
 	"\x13DeleteEntryResponse\x121\n" +
-	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\"\xe4\x01\n" +
+	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\"\xbe\x01\n" +
+	"\x14DeleteEntriesRequest\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12)\n" +
+	"\x05range\x18\x02 \x01(\v2\x13.kvorum.v1.KeyRangeR\x05range\x12)\n" +
+	"\x05names\x18\x03 \x03(\v2\x13.kvorum.v1.EntryKeyR\x05names\x121\n" +
+	"\aoptions\x18\x04 \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\"\x9d\x01\n" +
+	"\x15DeleteEntriesResponse\x121\n" +
+	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12#\n" +
+	"\rdeleted_count\x18\x02 \x01(\x03R\fdeletedCount\x12,\n" +
+	"\x12skipped_lock_count\x18\x03 \x01(\x03R\x10skippedLockCount\"\xba\x01\n" +
+	"\rListSelection\x12\x14\n" +
+	"\x05start\x18\x01 \x01(\tR\x05start\x12\x10\n" +
+	"\x03end\x18\x02 \x01(\tR\x03end\x12\x14\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\x12\x14\n" +
+	"\x05limit\x18\x04 \x01(\x05R\x05limit\x12\x18\n" +
+	"\areverse\x18\x05 \x01(\bR\areverse\x12\x1c\n" +
+	"\tdelimiter\x18\x06 \x01(\tR\tdelimiter\x12\x1d\n" +
+	"\n" +
+	"count_only\x18\a \x01(\bR\tcountOnly\"\x9c\x02\n" +
 	"\x12ListEntriesRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x16\n" +
@@ -895,28 +2037,53 @@ const file_kvorum_v1_entry_proto_rawDesc = "" +
 	"\aoptions\x18\x03 \x01(\v2\x16.kvorum.v1.ReadOptionsR\aoptions\x12*\n" +
 	"\x04page\x18\x04 \x01(\v2\x16.kvorum.v1.PageRequestR\x04page\x12\x1b\n" +
 	"\tkeys_only\x18\x05 \x01(\bR\bkeysOnly\x12\x1c\n" +
-	"\tnamespace\x18\x06 \x01(\tR\tnamespace\"\xa1\x01\n" +
+	"\tnamespace\x18\x06 \x01(\tR\tnamespace\x126\n" +
+	"\tselection\x18\a \x01(\v2\x18.kvorum.v1.ListSelectionR\tselection\"\xd7\x02\n" +
 	"\x13ListEntriesResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12*\n" +
 	"\aentries\x18\x02 \x03(\v2\x10.kvorum.v1.EntryR\aentries\x12+\n" +
-	"\x04page\x18\x03 \x01(\v2\x17.kvorum.v1.PageResponseR\x04page\"\x99\x01\n" +
+	"\x04page\x18\x03 \x01(\v2\x17.kvorum.v1.PageResponseR\x04page\x126\n" +
+	"\tselection\x18\x04 \x01(\v2\x18.kvorum.v1.ListSelectionR\tselection\x12\x1a\n" +
+	"\bprefixes\x18\x05 \x03(\tR\bprefixes\x12\x14\n" +
+	"\x05count\x18\x06 \x01(\x03R\x05count\x12\x1d\n" +
+	"\n" +
+	"next_after\x18\a \x01(\tR\tnextAfter\x12+\n" +
+	"\x05state\x18\b \x01(\v2\x15.kvorum.v1.RangeStateR\x05state\"\x99\x01\n" +
 	"\x1aListEntryNamespacesRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x120\n" +
 	"\aoptions\x18\x02 \x01(\v2\x16.kvorum.v1.ReadOptionsR\aoptions\x12*\n" +
-	"\x04page\x18\x03 \x01(\v2\x16.kvorum.v1.PageRequestR\x04page\"\xb0\x02\n" +
+	"\x04page\x18\x03 \x01(\v2\x16.kvorum.v1.PageRequestR\x04page\"\xfd\x03\n" +
 	"\x1bListEntryNamespacesResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12P\n" +
 	"\n" +
 	"namespaces\x18\x02 \x03(\v20.kvorum.v1.ListEntryNamespacesResponse.NamespaceR\n" +
 	"namespaces\x12+\n" +
-	"\x04page\x18\x03 \x01(\v2\x17.kvorum.v1.PageResponseR\x04page\x1a_\n" +
+	"\x04page\x18\x03 \x01(\v2\x17.kvorum.v1.PageResponseR\x04page\x12F\n" +
+	"\x05store\x18\x04 \x01(\v20.kvorum.v1.ListEntryNamespacesResponse.NamespaceR\x05store\x124\n" +
+	"\x06limits\x18\x05 \x03(\v2\x1c.kvorum.v1.EntryLimitsRecordR\x06limits\x1a\xad\x01\n" +
 	"\tNamespace\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n" +
 	"\ventry_count\x18\x02 \x01(\x03R\n" +
 	"entryCount\x12\x1d\n" +
 	"\n" +
-	"size_bytes\x18\x03 \x01(\x03R\tsizeBytes2\xbb\x03\n" +
+	"size_bytes\x18\x03 \x01(\x03R\tsizeBytes\x12&\n" +
+	"\x0fmax_entry_count\x18\x04 \x01(\x03R\rmaxEntryCount\x12$\n" +
+	"\x0emax_size_bytes\x18\x05 \x01(\x03R\fmaxSizeBytes\"\xc2\x02\n" +
+	"\x17AlterEntryLimitsRequest\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\x128\n" +
+	"\x05scope\x18\x02 \x01(\x0e2\".kvorum.v1.EntryLimitsRecord.ScopeR\x05scope\x12\x1c\n" +
+	"\tnamespace\x18\x03 \x01(\tR\tnamespace\x12+\n" +
+	"\x0fmax_entry_count\x18\x04 \x01(\x03H\x00R\rmaxEntryCount\x88\x01\x01\x12)\n" +
+	"\x0emax_size_bytes\x18\x05 \x01(\x03H\x01R\fmaxSizeBytes\x88\x01\x01\x121\n" +
+	"\aoptions\x18\x06 \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptionsB\x12\n" +
+	"\x10_max_entry_countB\x11\n" +
+	"\x0f_max_size_bytes\"\x9b\x01\n" +
+	"\x18AlterEntryLimitsResponse\x121\n" +
+	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12&\n" +
+	"\x0fmax_entry_count\x18\x02 \x01(\x03R\rmaxEntryCount\x12$\n" +
+	"\x0emax_size_bytes\x18\x03 \x01(\x03R\fmaxSizeBytes2\xb2\x06\n" +
 	"\fEntryService\x12J\n" +
 	"\x03Put\x12\x1a.kvorum.v1.PutEntryRequest\x1a\x1b.kvorum.v1.PutEntryResponse\"\n" +
 	"\xda\xe2\x18\x06\b\x03\x10\x04\x18d\x12J\n" +
@@ -927,7 +2094,15 @@ const file_kvorum_v1_entry_proto_rawDesc = "" +
 	"\x04List\x12\x1d.kvorum.v1.ListEntriesRequest\x1a\x1e.kvorum.v1.ListEntriesResponse\"\n" +
 	"\xda\xe2\x18\x06\b\x03\x10\x03\x18d\x12k\n" +
 	"\x0eListNamespaces\x12%.kvorum.v1.ListEntryNamespacesRequest\x1a&.kvorum.v1.ListEntryNamespacesResponse\"\n" +
-	"\xda\xe2\x18\x06\b\x03\x10\b\x18dB<\n" +
+	"\xda\xe2\x18\x06\b\x03\x10\b\x18d\x12R\n" +
+	"\aGetMany\x12\x1c.kvorum.v1.GetEntriesRequest\x1a\x1d.kvorum.v1.GetEntriesResponse\"\n" +
+	"\xda\xe2\x18\x06\b\x03\x10\x03\x18d\x12b\n" +
+	"\vPutExpiring\x12\".kvorum.v1.PutExpiringEntryRequest\x1a#.kvorum.v1.PutExpiringEntryResponse\"\n" +
+	"\xda\xe2\x18\x06\b\x03\x10\x04\x18d\x12[\n" +
+	"\n" +
+	"DeleteMany\x12\x1f.kvorum.v1.DeleteEntriesRequest\x1a .kvorum.v1.DeleteEntriesResponse\"\n" +
+	"\xda\xe2\x18\x06\b\x03\x10\x06\x18d\x12`\n" +
+	"\vAlterLimits\x12\".kvorum.v1.AlterEntryLimitsRequest\x1a#.kvorum.v1.AlterEntryLimitsResponse\"\b\xda\xe2\x18\x04\b\x02\x10\aB<\n" +
 	"\tkvorum.v1B\x0fEntryOuterClassZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
 var (
@@ -942,62 +2117,117 @@ func file_kvorum_v1_entry_proto_rawDescGZIP() []byte {
 	return file_kvorum_v1_entry_proto_rawDescData
 }
 
-var file_kvorum_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_kvorum_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_kvorum_v1_entry_proto_goTypes = []any{
-	(*Entry)(nil),                                 // 0: kvorum.v1.Entry
-	(*PutEntryRequest)(nil),                       // 1: kvorum.v1.PutEntryRequest
-	(*PutEntryResponse)(nil),                      // 2: kvorum.v1.PutEntryResponse
-	(*GetEntryRequest)(nil),                       // 3: kvorum.v1.GetEntryRequest
-	(*GetEntryResponse)(nil),                      // 4: kvorum.v1.GetEntryResponse
-	(*DeleteEntryRequest)(nil),                    // 5: kvorum.v1.DeleteEntryRequest
-	(*DeleteEntryResponse)(nil),                   // 6: kvorum.v1.DeleteEntryResponse
-	(*ListEntriesRequest)(nil),                    // 7: kvorum.v1.ListEntriesRequest
-	(*ListEntriesResponse)(nil),                   // 8: kvorum.v1.ListEntriesResponse
-	(*ListEntryNamespacesRequest)(nil),            // 9: kvorum.v1.ListEntryNamespacesRequest
-	(*ListEntryNamespacesResponse)(nil),           // 10: kvorum.v1.ListEntryNamespacesResponse
-	(*ListEntryNamespacesResponse_Namespace)(nil), // 11: kvorum.v1.ListEntryNamespacesResponse.Namespace
-	(*EntryOwner)(nil),                            // 12: kvorum.v1.EntryOwner
-	(*WriteOptions)(nil),                          // 13: kvorum.v1.WriteOptions
-	(*ResponseHeader)(nil),                        // 14: kvorum.v1.ResponseHeader
-	(*ReadOptions)(nil),                           // 15: kvorum.v1.ReadOptions
-	(*PageRequest)(nil),                           // 16: kvorum.v1.PageRequest
-	(*PageResponse)(nil),                          // 17: kvorum.v1.PageResponse
+	(*EntryStats)(nil),                            // 0: kvorum.v1.EntryStats
+	(*KeyRange)(nil),                              // 1: kvorum.v1.KeyRange
+	(*RangeState)(nil),                            // 2: kvorum.v1.RangeState
+	(*Entry)(nil),                                 // 3: kvorum.v1.Entry
+	(*PutEntryRequest)(nil),                       // 4: kvorum.v1.PutEntryRequest
+	(*PutEntryResponse)(nil),                      // 5: kvorum.v1.PutEntryResponse
+	(*PutExpiringEntryRequest)(nil),               // 6: kvorum.v1.PutExpiringEntryRequest
+	(*PutExpiringEntryResponse)(nil),              // 7: kvorum.v1.PutExpiringEntryResponse
+	(*GetEntryRequest)(nil),                       // 8: kvorum.v1.GetEntryRequest
+	(*GetEntryResponse)(nil),                      // 9: kvorum.v1.GetEntryResponse
+	(*EntryKey)(nil),                              // 10: kvorum.v1.EntryKey
+	(*GetEntriesRequest)(nil),                     // 11: kvorum.v1.GetEntriesRequest
+	(*GetEntriesResponse)(nil),                    // 12: kvorum.v1.GetEntriesResponse
+	(*DeleteEntryRequest)(nil),                    // 13: kvorum.v1.DeleteEntryRequest
+	(*DeleteEntryResponse)(nil),                   // 14: kvorum.v1.DeleteEntryResponse
+	(*DeleteEntriesRequest)(nil),                  // 15: kvorum.v1.DeleteEntriesRequest
+	(*DeleteEntriesResponse)(nil),                 // 16: kvorum.v1.DeleteEntriesResponse
+	(*ListSelection)(nil),                         // 17: kvorum.v1.ListSelection
+	(*ListEntriesRequest)(nil),                    // 18: kvorum.v1.ListEntriesRequest
+	(*ListEntriesResponse)(nil),                   // 19: kvorum.v1.ListEntriesResponse
+	(*ListEntryNamespacesRequest)(nil),            // 20: kvorum.v1.ListEntryNamespacesRequest
+	(*ListEntryNamespacesResponse)(nil),           // 21: kvorum.v1.ListEntryNamespacesResponse
+	(*AlterEntryLimitsRequest)(nil),               // 22: kvorum.v1.AlterEntryLimitsRequest
+	(*AlterEntryLimitsResponse)(nil),              // 23: kvorum.v1.AlterEntryLimitsResponse
+	(*GetEntriesResponse_Result)(nil),             // 24: kvorum.v1.GetEntriesResponse.Result
+	(*ListEntryNamespacesResponse_Namespace)(nil), // 25: kvorum.v1.ListEntryNamespacesResponse.Namespace
+	(*Position)(nil),                              // 26: kvorum.v1.Position
+	(*EntryOwner)(nil),                            // 27: kvorum.v1.EntryOwner
+	(*durationpb.Duration)(nil),                   // 28: google.protobuf.Duration
+	(*WriteOptions)(nil),                          // 29: kvorum.v1.WriteOptions
+	(*ResponseHeader)(nil),                        // 30: kvorum.v1.ResponseHeader
+	(*ReadOptions)(nil),                           // 31: kvorum.v1.ReadOptions
+	(*PageRequest)(nil),                           // 32: kvorum.v1.PageRequest
+	(*PageResponse)(nil),                          // 33: kvorum.v1.PageResponse
+	(*EntryLimitsRecord)(nil),                     // 34: kvorum.v1.EntryLimitsRecord
+	(EntryLimitsRecord_Scope)(0),                  // 35: kvorum.v1.EntryLimitsRecord.Scope
+	(*ItemStatus)(nil),                            // 36: kvorum.v1.ItemStatus
 }
 var file_kvorum_v1_entry_proto_depIdxs = []int32{
-	12, // 0: kvorum.v1.Entry.owner:type_name -> kvorum.v1.EntryOwner
-	13, // 1: kvorum.v1.PutEntryRequest.options:type_name -> kvorum.v1.WriteOptions
-	12, // 2: kvorum.v1.PutEntryRequest.owner:type_name -> kvorum.v1.EntryOwner
-	14, // 3: kvorum.v1.PutEntryResponse.header:type_name -> kvorum.v1.ResponseHeader
-	15, // 4: kvorum.v1.GetEntryRequest.options:type_name -> kvorum.v1.ReadOptions
-	14, // 5: kvorum.v1.GetEntryResponse.header:type_name -> kvorum.v1.ResponseHeader
-	0,  // 6: kvorum.v1.GetEntryResponse.entry:type_name -> kvorum.v1.Entry
-	13, // 7: kvorum.v1.DeleteEntryRequest.options:type_name -> kvorum.v1.WriteOptions
-	14, // 8: kvorum.v1.DeleteEntryResponse.header:type_name -> kvorum.v1.ResponseHeader
-	15, // 9: kvorum.v1.ListEntriesRequest.options:type_name -> kvorum.v1.ReadOptions
-	16, // 10: kvorum.v1.ListEntriesRequest.page:type_name -> kvorum.v1.PageRequest
-	14, // 11: kvorum.v1.ListEntriesResponse.header:type_name -> kvorum.v1.ResponseHeader
-	0,  // 12: kvorum.v1.ListEntriesResponse.entries:type_name -> kvorum.v1.Entry
-	17, // 13: kvorum.v1.ListEntriesResponse.page:type_name -> kvorum.v1.PageResponse
-	15, // 14: kvorum.v1.ListEntryNamespacesRequest.options:type_name -> kvorum.v1.ReadOptions
-	16, // 15: kvorum.v1.ListEntryNamespacesRequest.page:type_name -> kvorum.v1.PageRequest
-	14, // 16: kvorum.v1.ListEntryNamespacesResponse.header:type_name -> kvorum.v1.ResponseHeader
-	11, // 17: kvorum.v1.ListEntryNamespacesResponse.namespaces:type_name -> kvorum.v1.ListEntryNamespacesResponse.Namespace
-	17, // 18: kvorum.v1.ListEntryNamespacesResponse.page:type_name -> kvorum.v1.PageResponse
-	1,  // 19: kvorum.v1.EntryService.Put:input_type -> kvorum.v1.PutEntryRequest
-	3,  // 20: kvorum.v1.EntryService.Get:input_type -> kvorum.v1.GetEntryRequest
-	5,  // 21: kvorum.v1.EntryService.Delete:input_type -> kvorum.v1.DeleteEntryRequest
-	7,  // 22: kvorum.v1.EntryService.List:input_type -> kvorum.v1.ListEntriesRequest
-	9,  // 23: kvorum.v1.EntryService.ListNamespaces:input_type -> kvorum.v1.ListEntryNamespacesRequest
-	2,  // 24: kvorum.v1.EntryService.Put:output_type -> kvorum.v1.PutEntryResponse
-	4,  // 25: kvorum.v1.EntryService.Get:output_type -> kvorum.v1.GetEntryResponse
-	6,  // 26: kvorum.v1.EntryService.Delete:output_type -> kvorum.v1.DeleteEntryResponse
-	8,  // 27: kvorum.v1.EntryService.List:output_type -> kvorum.v1.ListEntriesResponse
-	10, // 28: kvorum.v1.EntryService.ListNamespaces:output_type -> kvorum.v1.ListEntryNamespacesResponse
-	24, // [24:29] is the sub-list for method output_type
-	19, // [19:24] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	1,  // 0: kvorum.v1.RangeState.range:type_name -> kvorum.v1.KeyRange
+	26, // 1: kvorum.v1.RangeState.position:type_name -> kvorum.v1.Position
+	27, // 2: kvorum.v1.Entry.owner:type_name -> kvorum.v1.EntryOwner
+	0,  // 3: kvorum.v1.Entry.stats:type_name -> kvorum.v1.EntryStats
+	28, // 4: kvorum.v1.Entry.expires_in:type_name -> google.protobuf.Duration
+	29, // 5: kvorum.v1.PutEntryRequest.options:type_name -> kvorum.v1.WriteOptions
+	27, // 6: kvorum.v1.PutEntryRequest.owner:type_name -> kvorum.v1.EntryOwner
+	30, // 7: kvorum.v1.PutEntryResponse.header:type_name -> kvorum.v1.ResponseHeader
+	0,  // 8: kvorum.v1.PutEntryResponse.stats:type_name -> kvorum.v1.EntryStats
+	28, // 9: kvorum.v1.PutExpiringEntryRequest.ttl:type_name -> google.protobuf.Duration
+	29, // 10: kvorum.v1.PutExpiringEntryRequest.options:type_name -> kvorum.v1.WriteOptions
+	30, // 11: kvorum.v1.PutExpiringEntryResponse.header:type_name -> kvorum.v1.ResponseHeader
+	0,  // 12: kvorum.v1.PutExpiringEntryResponse.stats:type_name -> kvorum.v1.EntryStats
+	31, // 13: kvorum.v1.GetEntryRequest.options:type_name -> kvorum.v1.ReadOptions
+	30, // 14: kvorum.v1.GetEntryResponse.header:type_name -> kvorum.v1.ResponseHeader
+	3,  // 15: kvorum.v1.GetEntryResponse.entry:type_name -> kvorum.v1.Entry
+	10, // 16: kvorum.v1.GetEntriesRequest.names:type_name -> kvorum.v1.EntryKey
+	31, // 17: kvorum.v1.GetEntriesRequest.options:type_name -> kvorum.v1.ReadOptions
+	30, // 18: kvorum.v1.GetEntriesResponse.header:type_name -> kvorum.v1.ResponseHeader
+	24, // 19: kvorum.v1.GetEntriesResponse.results:type_name -> kvorum.v1.GetEntriesResponse.Result
+	10, // 20: kvorum.v1.GetEntriesResponse.unread:type_name -> kvorum.v1.EntryKey
+	29, // 21: kvorum.v1.DeleteEntryRequest.options:type_name -> kvorum.v1.WriteOptions
+	30, // 22: kvorum.v1.DeleteEntryResponse.header:type_name -> kvorum.v1.ResponseHeader
+	1,  // 23: kvorum.v1.DeleteEntriesRequest.range:type_name -> kvorum.v1.KeyRange
+	10, // 24: kvorum.v1.DeleteEntriesRequest.names:type_name -> kvorum.v1.EntryKey
+	29, // 25: kvorum.v1.DeleteEntriesRequest.options:type_name -> kvorum.v1.WriteOptions
+	30, // 26: kvorum.v1.DeleteEntriesResponse.header:type_name -> kvorum.v1.ResponseHeader
+	31, // 27: kvorum.v1.ListEntriesRequest.options:type_name -> kvorum.v1.ReadOptions
+	32, // 28: kvorum.v1.ListEntriesRequest.page:type_name -> kvorum.v1.PageRequest
+	17, // 29: kvorum.v1.ListEntriesRequest.selection:type_name -> kvorum.v1.ListSelection
+	30, // 30: kvorum.v1.ListEntriesResponse.header:type_name -> kvorum.v1.ResponseHeader
+	3,  // 31: kvorum.v1.ListEntriesResponse.entries:type_name -> kvorum.v1.Entry
+	33, // 32: kvorum.v1.ListEntriesResponse.page:type_name -> kvorum.v1.PageResponse
+	17, // 33: kvorum.v1.ListEntriesResponse.selection:type_name -> kvorum.v1.ListSelection
+	2,  // 34: kvorum.v1.ListEntriesResponse.state:type_name -> kvorum.v1.RangeState
+	31, // 35: kvorum.v1.ListEntryNamespacesRequest.options:type_name -> kvorum.v1.ReadOptions
+	32, // 36: kvorum.v1.ListEntryNamespacesRequest.page:type_name -> kvorum.v1.PageRequest
+	30, // 37: kvorum.v1.ListEntryNamespacesResponse.header:type_name -> kvorum.v1.ResponseHeader
+	25, // 38: kvorum.v1.ListEntryNamespacesResponse.namespaces:type_name -> kvorum.v1.ListEntryNamespacesResponse.Namespace
+	33, // 39: kvorum.v1.ListEntryNamespacesResponse.page:type_name -> kvorum.v1.PageResponse
+	25, // 40: kvorum.v1.ListEntryNamespacesResponse.store:type_name -> kvorum.v1.ListEntryNamespacesResponse.Namespace
+	34, // 41: kvorum.v1.ListEntryNamespacesResponse.limits:type_name -> kvorum.v1.EntryLimitsRecord
+	35, // 42: kvorum.v1.AlterEntryLimitsRequest.scope:type_name -> kvorum.v1.EntryLimitsRecord.Scope
+	29, // 43: kvorum.v1.AlterEntryLimitsRequest.options:type_name -> kvorum.v1.WriteOptions
+	30, // 44: kvorum.v1.AlterEntryLimitsResponse.header:type_name -> kvorum.v1.ResponseHeader
+	36, // 45: kvorum.v1.GetEntriesResponse.Result.status:type_name -> kvorum.v1.ItemStatus
+	3,  // 46: kvorum.v1.GetEntriesResponse.Result.entry:type_name -> kvorum.v1.Entry
+	4,  // 47: kvorum.v1.EntryService.Put:input_type -> kvorum.v1.PutEntryRequest
+	8,  // 48: kvorum.v1.EntryService.Get:input_type -> kvorum.v1.GetEntryRequest
+	13, // 49: kvorum.v1.EntryService.Delete:input_type -> kvorum.v1.DeleteEntryRequest
+	18, // 50: kvorum.v1.EntryService.List:input_type -> kvorum.v1.ListEntriesRequest
+	20, // 51: kvorum.v1.EntryService.ListNamespaces:input_type -> kvorum.v1.ListEntryNamespacesRequest
+	11, // 52: kvorum.v1.EntryService.GetMany:input_type -> kvorum.v1.GetEntriesRequest
+	6,  // 53: kvorum.v1.EntryService.PutExpiring:input_type -> kvorum.v1.PutExpiringEntryRequest
+	15, // 54: kvorum.v1.EntryService.DeleteMany:input_type -> kvorum.v1.DeleteEntriesRequest
+	22, // 55: kvorum.v1.EntryService.AlterLimits:input_type -> kvorum.v1.AlterEntryLimitsRequest
+	5,  // 56: kvorum.v1.EntryService.Put:output_type -> kvorum.v1.PutEntryResponse
+	9,  // 57: kvorum.v1.EntryService.Get:output_type -> kvorum.v1.GetEntryResponse
+	14, // 58: kvorum.v1.EntryService.Delete:output_type -> kvorum.v1.DeleteEntryResponse
+	19, // 59: kvorum.v1.EntryService.List:output_type -> kvorum.v1.ListEntriesResponse
+	21, // 60: kvorum.v1.EntryService.ListNamespaces:output_type -> kvorum.v1.ListEntryNamespacesResponse
+	12, // 61: kvorum.v1.EntryService.GetMany:output_type -> kvorum.v1.GetEntriesResponse
+	7,  // 62: kvorum.v1.EntryService.PutExpiring:output_type -> kvorum.v1.PutExpiringEntryResponse
+	16, // 63: kvorum.v1.EntryService.DeleteMany:output_type -> kvorum.v1.DeleteEntriesResponse
+	23, // 64: kvorum.v1.EntryService.AlterLimits:output_type -> kvorum.v1.AlterEntryLimitsResponse
+	56, // [56:65] is the sub-list for method output_type
+	47, // [47:56] is the sub-list for method input_type
+	47, // [47:47] is the sub-list for extension type_name
+	47, // [47:47] is the sub-list for extension extendee
+	0,  // [0:47] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_entry_proto_init() }
@@ -1007,15 +2237,18 @@ func file_kvorum_v1_entry_proto_init() {
 	}
 	file_kvorum_v1_access_proto_init()
 	file_kvorum_v1_common_proto_init()
-	file_kvorum_v1_entry_proto_msgTypes[1].OneofWrappers = []any{}
-	file_kvorum_v1_entry_proto_msgTypes[5].OneofWrappers = []any{}
+	file_kvorum_v1_record_proto_init()
+	file_kvorum_v1_entry_proto_msgTypes[4].OneofWrappers = []any{}
+	file_kvorum_v1_entry_proto_msgTypes[6].OneofWrappers = []any{}
+	file_kvorum_v1_entry_proto_msgTypes[13].OneofWrappers = []any{}
+	file_kvorum_v1_entry_proto_msgTypes[22].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_entry_proto_rawDesc), len(file_kvorum_v1_entry_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   12,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

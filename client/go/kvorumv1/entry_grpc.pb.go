@@ -23,19 +23,35 @@ const (
 	EntryService_Delete_FullMethodName         = "/kvorum.v1.EntryService/Delete"
 	EntryService_List_FullMethodName           = "/kvorum.v1.EntryService/List"
 	EntryService_ListNamespaces_FullMethodName = "/kvorum.v1.EntryService/ListNamespaces"
+	EntryService_GetMany_FullMethodName        = "/kvorum.v1.EntryService/GetMany"
+	EntryService_PutExpiring_FullMethodName    = "/kvorum.v1.EntryService/PutExpiring"
+	EntryService_DeleteMany_FullMethodName     = "/kvorum.v1.EntryService/DeleteMany"
+	EntryService_AlterLimits_FullMethodName    = "/kvorum.v1.EntryService/AlterLimits"
 )
 
 // EntryServiceClient is the client API for EntryService service.
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Stores small user-defined keys and values, which are delivered on the metadata stream.
+// Stores user-defined keys and values, which are delivered on the metadata stream. See
+// docs/development/store.md.
 type EntryServiceClient interface {
 	Put(ctx context.Context, in *PutEntryRequest, opts ...grpc.CallOption) (*PutEntryResponse, error)
 	Get(ctx context.Context, in *GetEntryRequest, opts ...grpc.CallOption) (*GetEntryResponse, error)
 	Delete(ctx context.Context, in *DeleteEntryRequest, opts ...grpc.CallOption) (*DeleteEntryResponse, error)
 	List(ctx context.Context, in *ListEntriesRequest, opts ...grpc.CallOption) (*ListEntriesResponse, error)
 	ListNamespaces(ctx context.Context, in *ListEntryNamespacesRequest, opts ...grpc.CallOption) (*ListEntryNamespacesResponse, error)
+	// Reads up to 1,000 keys at one position. Each key is authorized and answered separately.
+	GetMany(ctx context.Context, in *GetEntriesRequest, opts ...grpc.CallOption) (*GetEntriesResponse, error)
+	// Writes an entry that is deleted after a time to live. A later Put makes it permanent. It also
+	// needs DELETE if the key holds an entry without a time to live. Needs metadata.version 10.
+	PutExpiring(ctx context.Context, in *PutExpiringEntryRequest, opts ...grpc.CallOption) (*PutExpiringEntryResponse, error)
+	// Deletes a range or a list of keys in one commit. More than 10,000 entries give
+	// POLICY_VIOLATION, and nothing is deleted.
+	DeleteMany(ctx context.Context, in *DeleteEntriesRequest, opts ...grpc.CallOption) (*DeleteEntriesResponse, error)
+	// Changes a limit of the store or of namespaces. A limit below the current use refuses only
+	// growth. Needs metadata.version 10.
+	AlterLimits(ctx context.Context, in *AlterEntryLimitsRequest, opts ...grpc.CallOption) (*AlterEntryLimitsResponse, error)
 }
 
 type entryServiceClient struct {
@@ -96,17 +112,69 @@ func (c *entryServiceClient) ListNamespaces(ctx context.Context, in *ListEntryNa
 	return out, nil
 }
 
+func (c *entryServiceClient) GetMany(ctx context.Context, in *GetEntriesRequest, opts ...grpc.CallOption) (*GetEntriesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetEntriesResponse)
+	err := c.cc.Invoke(ctx, EntryService_GetMany_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *entryServiceClient) PutExpiring(ctx context.Context, in *PutExpiringEntryRequest, opts ...grpc.CallOption) (*PutExpiringEntryResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PutExpiringEntryResponse)
+	err := c.cc.Invoke(ctx, EntryService_PutExpiring_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *entryServiceClient) DeleteMany(ctx context.Context, in *DeleteEntriesRequest, opts ...grpc.CallOption) (*DeleteEntriesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DeleteEntriesResponse)
+	err := c.cc.Invoke(ctx, EntryService_DeleteMany_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *entryServiceClient) AlterLimits(ctx context.Context, in *AlterEntryLimitsRequest, opts ...grpc.CallOption) (*AlterEntryLimitsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AlterEntryLimitsResponse)
+	err := c.cc.Invoke(ctx, EntryService_AlterLimits_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // EntryServiceServer is the server API for EntryService service.
 // All implementations must embed UnimplementedEntryServiceServer
 // for forward compatibility.
 //
-// Stores small user-defined keys and values, which are delivered on the metadata stream.
+// Stores user-defined keys and values, which are delivered on the metadata stream. See
+// docs/development/store.md.
 type EntryServiceServer interface {
 	Put(context.Context, *PutEntryRequest) (*PutEntryResponse, error)
 	Get(context.Context, *GetEntryRequest) (*GetEntryResponse, error)
 	Delete(context.Context, *DeleteEntryRequest) (*DeleteEntryResponse, error)
 	List(context.Context, *ListEntriesRequest) (*ListEntriesResponse, error)
 	ListNamespaces(context.Context, *ListEntryNamespacesRequest) (*ListEntryNamespacesResponse, error)
+	// Reads up to 1,000 keys at one position. Each key is authorized and answered separately.
+	GetMany(context.Context, *GetEntriesRequest) (*GetEntriesResponse, error)
+	// Writes an entry that is deleted after a time to live. A later Put makes it permanent. It also
+	// needs DELETE if the key holds an entry without a time to live. Needs metadata.version 10.
+	PutExpiring(context.Context, *PutExpiringEntryRequest) (*PutExpiringEntryResponse, error)
+	// Deletes a range or a list of keys in one commit. More than 10,000 entries give
+	// POLICY_VIOLATION, and nothing is deleted.
+	DeleteMany(context.Context, *DeleteEntriesRequest) (*DeleteEntriesResponse, error)
+	// Changes a limit of the store or of namespaces. A limit below the current use refuses only
+	// growth. Needs metadata.version 10.
+	AlterLimits(context.Context, *AlterEntryLimitsRequest) (*AlterEntryLimitsResponse, error)
 	mustEmbedUnimplementedEntryServiceServer()
 }
 
@@ -131,6 +199,18 @@ func (UnimplementedEntryServiceServer) List(context.Context, *ListEntriesRequest
 }
 func (UnimplementedEntryServiceServer) ListNamespaces(context.Context, *ListEntryNamespacesRequest) (*ListEntryNamespacesResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method ListNamespaces not implemented")
+}
+func (UnimplementedEntryServiceServer) GetMany(context.Context, *GetEntriesRequest) (*GetEntriesResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method GetMany not implemented")
+}
+func (UnimplementedEntryServiceServer) PutExpiring(context.Context, *PutExpiringEntryRequest) (*PutExpiringEntryResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method PutExpiring not implemented")
+}
+func (UnimplementedEntryServiceServer) DeleteMany(context.Context, *DeleteEntriesRequest) (*DeleteEntriesResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method DeleteMany not implemented")
+}
+func (UnimplementedEntryServiceServer) AlterLimits(context.Context, *AlterEntryLimitsRequest) (*AlterEntryLimitsResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method AlterLimits not implemented")
 }
 func (UnimplementedEntryServiceServer) mustEmbedUnimplementedEntryServiceServer() {}
 func (UnimplementedEntryServiceServer) testEmbeddedByValue()                      {}
@@ -243,6 +323,78 @@ func _EntryService_ListNamespaces_Handler(srv interface{}, ctx context.Context, 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _EntryService_GetMany_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetEntriesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(EntryServiceServer).GetMany(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: EntryService_GetMany_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(EntryServiceServer).GetMany(ctx, req.(*GetEntriesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _EntryService_PutExpiring_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PutExpiringEntryRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(EntryServiceServer).PutExpiring(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: EntryService_PutExpiring_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(EntryServiceServer).PutExpiring(ctx, req.(*PutExpiringEntryRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _EntryService_DeleteMany_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DeleteEntriesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(EntryServiceServer).DeleteMany(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: EntryService_DeleteMany_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(EntryServiceServer).DeleteMany(ctx, req.(*DeleteEntriesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _EntryService_AlterLimits_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AlterEntryLimitsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(EntryServiceServer).AlterLimits(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: EntryService_AlterLimits_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(EntryServiceServer).AlterLimits(ctx, req.(*AlterEntryLimitsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // EntryService_ServiceDesc is the grpc.ServiceDesc for EntryService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -269,6 +421,22 @@ var EntryService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListNamespaces",
 			Handler:    _EntryService_ListNamespaces_Handler,
+		},
+		{
+			MethodName: "GetMany",
+			Handler:    _EntryService_GetMany_Handler,
+		},
+		{
+			MethodName: "PutExpiring",
+			Handler:    _EntryService_PutExpiring_Handler,
+		},
+		{
+			MethodName: "DeleteMany",
+			Handler:    _EntryService_DeleteMany_Handler,
+		},
+		{
+			MethodName: "AlterLimits",
+			Handler:    _EntryService_AlterLimits_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -43,6 +43,8 @@ type Operation struct {
 	//	*Operation_DrainBroker
 	//	*Operation_UndrainBroker
 	//	*Operation_UnregisterBroker
+	//	*Operation_PutExpiringEntry
+	//	*Operation_DeleteEntries
 	Operation     isOperation_Operation `protobuf_oneof:"operation"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -229,6 +231,24 @@ func (x *Operation) GetUnregisterBroker() *UnregisterBrokerRequest {
 	return nil
 }
 
+func (x *Operation) GetPutExpiringEntry() *PutExpiringEntryRequest {
+	if x != nil {
+		if x, ok := x.Operation.(*Operation_PutExpiringEntry); ok {
+			return x.PutExpiringEntry
+		}
+	}
+	return nil
+}
+
+func (x *Operation) GetDeleteEntries() *DeleteEntriesRequest {
+	if x != nil {
+		if x, ok := x.Operation.(*Operation_DeleteEntries); ok {
+			return x.DeleteEntries
+		}
+	}
+	return nil
+}
+
 type isOperation_Operation interface {
 	isOperation_Operation()
 }
@@ -297,6 +317,14 @@ type Operation_UnregisterBroker struct {
 	UnregisterBroker *UnregisterBrokerRequest `protobuf:"bytes,16,opt,name=unregister_broker,json=unregisterBroker,proto3,oneof"`
 }
 
+type Operation_PutExpiringEntry struct {
+	PutExpiringEntry *PutExpiringEntryRequest `protobuf:"bytes,17,opt,name=put_expiring_entry,json=putExpiringEntry,proto3,oneof"`
+}
+
+type Operation_DeleteEntries struct {
+	DeleteEntries *DeleteEntriesRequest `protobuf:"bytes,18,opt,name=delete_entries,json=deleteEntries,proto3,oneof"`
+}
+
 func (*Operation_PutEntry) isOperation_Operation() {}
 
 func (*Operation_DeleteEntry) isOperation_Operation() {}
@@ -329,6 +357,10 @@ func (*Operation_UndrainBroker) isOperation_Operation() {}
 
 func (*Operation_UnregisterBroker) isOperation_Operation() {}
 
+func (*Operation_PutExpiringEntry) isOperation_Operation() {}
+
+func (*Operation_DeleteEntries) isOperation_Operation() {}
+
 // A condition that must hold before the first operation, or the transaction fails with ABORTED /
 // INVALID_UPDATE_VERSION.
 type Precondition struct {
@@ -341,6 +373,8 @@ type Precondition struct {
 	//	*Precondition_Broker
 	//	*Precondition_Lock
 	//	*Precondition_Claim
+	//	*Precondition_EntryWrites_
+	//	*Precondition_Range
 	Condition     isPrecondition_Condition `protobuf_oneof:"condition"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -437,6 +471,24 @@ func (x *Precondition) GetClaim() *PartitionClaim {
 	return nil
 }
 
+func (x *Precondition) GetEntryWrites() *Precondition_EntryWrites {
+	if x != nil {
+		if x, ok := x.Condition.(*Precondition_EntryWrites_); ok {
+			return x.EntryWrites
+		}
+	}
+	return nil
+}
+
+func (x *Precondition) GetRange() *RangeState {
+	if x != nil {
+		if x, ok := x.Condition.(*Precondition_Range); ok {
+			return x.Range
+		}
+	}
+	return nil
+}
+
 type isPrecondition_Condition interface {
 	isPrecondition_Condition()
 }
@@ -465,6 +517,16 @@ type Precondition_Claim struct {
 	Claim *PartitionClaim `protobuf:"bytes,6,opt,name=claim,proto3,oneof"` // must be held, with the same error as `lock`
 }
 
+type Precondition_EntryWrites_ struct {
+	EntryWrites *Precondition_EntryWrites `protobuf:"bytes,7,opt,name=entry_writes,json=entryWrites,proto3,oneof"`
+}
+
+type Precondition_Range struct {
+	// Takes ListEntriesResponse.state, and needs DESCRIBE on the range's whole prefix. The ranges of
+	// a transaction, including those that it deletes, can hold 100,000 entries.
+	Range *RangeState `protobuf:"bytes,8,opt,name=range,proto3,oneof"`
+}
+
 func (*Precondition_Entry) isPrecondition_Condition() {}
 
 func (*Precondition_Topic) isPrecondition_Condition() {}
@@ -476,6 +538,10 @@ func (*Precondition_Broker) isPrecondition_Condition() {}
 func (*Precondition_Lock) isPrecondition_Condition() {}
 
 func (*Precondition_Claim) isPrecondition_Condition() {}
+
+func (*Precondition_EntryWrites_) isPrecondition_Condition() {}
+
+func (*Precondition_Range) isPrecondition_Condition() {}
 
 type CommitRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -568,6 +634,8 @@ type OperationResult struct {
 	//	*OperationResult_DrainBroker
 	//	*OperationResult_UndrainBroker
 	//	*OperationResult_UnregisterBroker
+	//	*OperationResult_PutExpiringEntry
+	//	*OperationResult_DeleteEntries
 	Result        isOperationResult_Result `protobuf_oneof:"result"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -754,6 +822,24 @@ func (x *OperationResult) GetUnregisterBroker() *UnregisterBrokerResponse {
 	return nil
 }
 
+func (x *OperationResult) GetPutExpiringEntry() *PutExpiringEntryResponse {
+	if x != nil {
+		if x, ok := x.Result.(*OperationResult_PutExpiringEntry); ok {
+			return x.PutExpiringEntry
+		}
+	}
+	return nil
+}
+
+func (x *OperationResult) GetDeleteEntries() *DeleteEntriesResponse {
+	if x != nil {
+		if x, ok := x.Result.(*OperationResult_DeleteEntries); ok {
+			return x.DeleteEntries
+		}
+	}
+	return nil
+}
+
 type isOperationResult_Result interface {
 	isOperationResult_Result()
 }
@@ -822,6 +908,14 @@ type OperationResult_UnregisterBroker struct {
 	UnregisterBroker *UnregisterBrokerResponse `protobuf:"bytes,16,opt,name=unregister_broker,json=unregisterBroker,proto3,oneof"`
 }
 
+type OperationResult_PutExpiringEntry struct {
+	PutExpiringEntry *PutExpiringEntryResponse `protobuf:"bytes,17,opt,name=put_expiring_entry,json=putExpiringEntry,proto3,oneof"`
+}
+
+type OperationResult_DeleteEntries struct {
+	DeleteEntries *DeleteEntriesResponse `protobuf:"bytes,18,opt,name=delete_entries,json=deleteEntries,proto3,oneof"`
+}
+
 func (*OperationResult_PutEntry) isOperationResult_Result() {}
 
 func (*OperationResult_DeleteEntry) isOperationResult_Result() {}
@@ -853,6 +947,10 @@ func (*OperationResult_DrainBroker) isOperationResult_Result() {}
 func (*OperationResult_UndrainBroker) isOperationResult_Result() {}
 
 func (*OperationResult_UnregisterBroker) isOperationResult_Result() {}
+
+func (*OperationResult_PutExpiringEntry) isOperationResult_Result() {}
+
+func (*OperationResult_DeleteEntries) isOperationResult_Result() {}
 
 type CommitResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1095,6 +1193,67 @@ func (x *Precondition_EntryVersion) GetVersion() int64 {
 	return 0
 }
 
+// Needs metadata.version 10. After a mismatch, ErrorInfo.metadata has the entry's `write_count`.
+type Precondition_EntryWrites struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Key           string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	WriteCount    int64                  `protobuf:"varint,3,opt,name=write_count,json=writeCount,proto3" json:"write_count,omitempty"` // see EntryStats; 0: the key does not exist
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Precondition_EntryWrites) Reset() {
+	*x = Precondition_EntryWrites{}
+	mi := &file_kvorum_v1_metadata_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Precondition_EntryWrites) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Precondition_EntryWrites) ProtoMessage() {}
+
+func (x *Precondition_EntryWrites) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_metadata_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Precondition_EntryWrites.ProtoReflect.Descriptor instead.
+func (*Precondition_EntryWrites) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_metadata_proto_rawDescGZIP(), []int{1, 1}
+}
+
+func (x *Precondition_EntryWrites) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *Precondition_EntryWrites) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Precondition_EntryWrites) GetWriteCount() int64 {
+	if x != nil {
+		return x.WriteCount
+	}
+	return 0
+}
+
 type Precondition_TopicIs struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -1105,7 +1264,7 @@ type Precondition_TopicIs struct {
 
 func (x *Precondition_TopicIs) Reset() {
 	*x = Precondition_TopicIs{}
-	mi := &file_kvorum_v1_metadata_proto_msgTypes[8]
+	mi := &file_kvorum_v1_metadata_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1117,7 +1276,7 @@ func (x *Precondition_TopicIs) String() string {
 func (*Precondition_TopicIs) ProtoMessage() {}
 
 func (x *Precondition_TopicIs) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_metadata_proto_msgTypes[8]
+	mi := &file_kvorum_v1_metadata_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1130,7 +1289,7 @@ func (x *Precondition_TopicIs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Precondition_TopicIs.ProtoReflect.Descriptor instead.
 func (*Precondition_TopicIs) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_metadata_proto_rawDescGZIP(), []int{1, 1}
+	return file_kvorum_v1_metadata_proto_rawDescGZIP(), []int{1, 2}
 }
 
 func (x *Precondition_TopicIs) GetName() string {
@@ -1158,7 +1317,7 @@ type Precondition_ConfigIs struct {
 
 func (x *Precondition_ConfigIs) Reset() {
 	*x = Precondition_ConfigIs{}
-	mi := &file_kvorum_v1_metadata_proto_msgTypes[9]
+	mi := &file_kvorum_v1_metadata_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1170,7 +1329,7 @@ func (x *Precondition_ConfigIs) String() string {
 func (*Precondition_ConfigIs) ProtoMessage() {}
 
 func (x *Precondition_ConfigIs) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_metadata_proto_msgTypes[9]
+	mi := &file_kvorum_v1_metadata_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1183,7 +1342,7 @@ func (x *Precondition_ConfigIs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Precondition_ConfigIs.ProtoReflect.Descriptor instead.
 func (*Precondition_ConfigIs) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_metadata_proto_rawDescGZIP(), []int{1, 2}
+	return file_kvorum_v1_metadata_proto_rawDescGZIP(), []int{1, 3}
 }
 
 func (x *Precondition_ConfigIs) GetResource() *ConfigResource {
@@ -1217,7 +1376,7 @@ type Precondition_BrokerIs struct {
 
 func (x *Precondition_BrokerIs) Reset() {
 	*x = Precondition_BrokerIs{}
-	mi := &file_kvorum_v1_metadata_proto_msgTypes[10]
+	mi := &file_kvorum_v1_metadata_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1229,7 +1388,7 @@ func (x *Precondition_BrokerIs) String() string {
 func (*Precondition_BrokerIs) ProtoMessage() {}
 
 func (x *Precondition_BrokerIs) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_metadata_proto_msgTypes[10]
+	mi := &file_kvorum_v1_metadata_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1242,7 +1401,7 @@ func (x *Precondition_BrokerIs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Precondition_BrokerIs.ProtoReflect.Descriptor instead.
 func (*Precondition_BrokerIs) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_metadata_proto_rawDescGZIP(), []int{1, 3}
+	return file_kvorum_v1_metadata_proto_rawDescGZIP(), []int{1, 4}
 }
 
 func (x *Precondition_BrokerIs) GetBrokerId() int32 {
@@ -1272,7 +1431,7 @@ type Precondition_LockHeld struct {
 
 func (x *Precondition_LockHeld) Reset() {
 	*x = Precondition_LockHeld{}
-	mi := &file_kvorum_v1_metadata_proto_msgTypes[11]
+	mi := &file_kvorum_v1_metadata_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1284,7 +1443,7 @@ func (x *Precondition_LockHeld) String() string {
 func (*Precondition_LockHeld) ProtoMessage() {}
 
 func (x *Precondition_LockHeld) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_metadata_proto_msgTypes[11]
+	mi := &file_kvorum_v1_metadata_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1297,7 +1456,7 @@ func (x *Precondition_LockHeld) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Precondition_LockHeld.ProtoReflect.Descriptor instead.
 func (*Precondition_LockHeld) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_metadata_proto_rawDescGZIP(), []int{1, 4}
+	return file_kvorum_v1_metadata_proto_rawDescGZIP(), []int{1, 5}
 }
 
 func (x *Precondition_LockHeld) GetNamespace() string {
@@ -1325,7 +1484,7 @@ var File_kvorum_v1_metadata_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_metadata_proto_rawDesc = "" +
 	"\n" +
-	"\x18kvorum/v1/metadata.proto\x12\tkvorum.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16kvorum/v1/access.proto\x1a\x13kvorum/v1/acl.proto\x1a\x16kvorum/v1/broker.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/config.proto\x1a\x1akvorum/v1/credential.proto\x1a\x15kvorum/v1/entry.proto\x1a\x17kvorum/v1/feature.proto\x1a\x15kvorum/v1/quota.proto\x1a\x15kvorum/v1/topic.proto\"\xf2\t\n" +
+	"\x18kvorum/v1/metadata.proto\x12\tkvorum.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16kvorum/v1/access.proto\x1a\x13kvorum/v1/acl.proto\x1a\x16kvorum/v1/broker.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/config.proto\x1a\x1akvorum/v1/credential.proto\x1a\x15kvorum/v1/entry.proto\x1a\x17kvorum/v1/feature.proto\x1a\x15kvorum/v1/quota.proto\x1a\x15kvorum/v1/topic.proto\"\x90\v\n" +
 	"\tOperation\x129\n" +
 	"\tput_entry\x18\x01 \x01(\v2\x1a.kvorum.v1.PutEntryRequestH\x00R\bputEntry\x12B\n" +
 	"\fdelete_entry\x18\x02 \x01(\v2\x1d.kvorum.v1.DeleteEntryRequestH\x00R\vdeleteEntry\x12E\n" +
@@ -1345,19 +1504,28 @@ const file_kvorum_v1_metadata_proto_rawDesc = "" +
 	"\x1dalter_partition_reassignments\x18\r \x01(\v2-.kvorum.v1.AlterPartitionReassignmentsRequestH\x00R\x1balterPartitionReassignments\x12B\n" +
 	"\fdrain_broker\x18\x0e \x01(\v2\x1d.kvorum.v1.DrainBrokerRequestH\x00R\vdrainBroker\x12H\n" +
 	"\x0eundrain_broker\x18\x0f \x01(\v2\x1f.kvorum.v1.UndrainBrokerRequestH\x00R\rundrainBroker\x12Q\n" +
-	"\x11unregister_broker\x18\x10 \x01(\v2\".kvorum.v1.UnregisterBrokerRequestH\x00R\x10unregisterBrokerB\v\n" +
-	"\toperation\"\xae\x06\n" +
+	"\x11unregister_broker\x18\x10 \x01(\v2\".kvorum.v1.UnregisterBrokerRequestH\x00R\x10unregisterBroker\x12R\n" +
+	"\x12put_expiring_entry\x18\x11 \x01(\v2\".kvorum.v1.PutExpiringEntryRequestH\x00R\x10putExpiringEntry\x12H\n" +
+	"\x0edelete_entries\x18\x12 \x01(\v2\x1f.kvorum.v1.DeleteEntriesRequestH\x00R\rdeleteEntriesB\v\n" +
+	"\toperation\"\x87\b\n" +
 	"\fPrecondition\x12<\n" +
 	"\x05entry\x18\x01 \x01(\v2$.kvorum.v1.Precondition.EntryVersionH\x00R\x05entry\x127\n" +
 	"\x05topic\x18\x02 \x01(\v2\x1f.kvorum.v1.Precondition.TopicIsH\x00R\x05topic\x12:\n" +
 	"\x06config\x18\x03 \x01(\v2 .kvorum.v1.Precondition.ConfigIsH\x00R\x06config\x12:\n" +
 	"\x06broker\x18\x04 \x01(\v2 .kvorum.v1.Precondition.BrokerIsH\x00R\x06broker\x126\n" +
 	"\x04lock\x18\x05 \x01(\v2 .kvorum.v1.Precondition.LockHeldH\x00R\x04lock\x121\n" +
-	"\x05claim\x18\x06 \x01(\v2\x19.kvorum.v1.PartitionClaimH\x00R\x05claim\x1aX\n" +
+	"\x05claim\x18\x06 \x01(\v2\x19.kvorum.v1.PartitionClaimH\x00R\x05claim\x12H\n" +
+	"\fentry_writes\x18\a \x01(\v2#.kvorum.v1.Precondition.EntryWritesH\x00R\ventryWrites\x12-\n" +
+	"\x05range\x18\b \x01(\v2\x15.kvorum.v1.RangeStateH\x00R\x05range\x1aX\n" +
 	"\fEntryVersion\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x18\n" +
-	"\aversion\x18\x03 \x01(\x03R\aversion\x1a8\n" +
+	"\aversion\x18\x03 \x01(\x03R\aversion\x1a^\n" +
+	"\vEntryWrites\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1f\n" +
+	"\vwrite_count\x18\x03 \x01(\x03R\n" +
+	"writeCount\x1a8\n" +
 	"\aTopicIs\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
 	"\btopic_id\x18\x02 \x01(\tR\atopicId\x1az\n" +
@@ -1382,8 +1550,7 @@ const file_kvorum_v1_metadata_proto_rawDesc = "" +
 	"operations\x18\x02 \x03(\v2\x14.kvorum.v1.OperationR\n" +
 	"operations\x12=\n" +
 	"\rpreconditions\x18\x03 \x03(\v2\x17.kvorum.v1.PreconditionR\rpreconditions\x121\n" +
-	"\aoptions\x18\x04 \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\"\x85\n" +
-	"\n" +
+	"\aoptions\x18\x04 \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\"\xa5\v\n" +
 	"\x0fOperationResult\x12:\n" +
 	"\tput_entry\x18\x01 \x01(\v2\x1b.kvorum.v1.PutEntryResponseH\x00R\bputEntry\x12C\n" +
 	"\fdelete_entry\x18\x02 \x01(\v2\x1e.kvorum.v1.DeleteEntryResponseH\x00R\vdeleteEntry\x12F\n" +
@@ -1403,7 +1570,9 @@ const file_kvorum_v1_metadata_proto_rawDesc = "" +
 	"\x1dalter_partition_reassignments\x18\r \x01(\v2..kvorum.v1.AlterPartitionReassignmentsResponseH\x00R\x1balterPartitionReassignments\x12C\n" +
 	"\fdrain_broker\x18\x0e \x01(\v2\x1e.kvorum.v1.DrainBrokerResponseH\x00R\vdrainBroker\x12I\n" +
 	"\x0eundrain_broker\x18\x0f \x01(\v2 .kvorum.v1.UndrainBrokerResponseH\x00R\rundrainBroker\x12R\n" +
-	"\x11unregister_broker\x18\x10 \x01(\v2#.kvorum.v1.UnregisterBrokerResponseH\x00R\x10unregisterBrokerB\b\n" +
+	"\x11unregister_broker\x18\x10 \x01(\v2#.kvorum.v1.UnregisterBrokerResponseH\x00R\x10unregisterBroker\x12S\n" +
+	"\x12put_expiring_entry\x18\x11 \x01(\v2#.kvorum.v1.PutExpiringEntryResponseH\x00R\x10putExpiringEntry\x12I\n" +
+	"\x0edelete_entries\x18\x12 \x01(\v2 .kvorum.v1.DeleteEntriesResponseH\x00R\rdeleteEntriesB\b\n" +
 	"\x06result\"y\n" +
 	"\x0eCommitResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x124\n" +
@@ -1436,7 +1605,7 @@ func file_kvorum_v1_metadata_proto_rawDescGZIP() []byte {
 	return file_kvorum_v1_metadata_proto_rawDescData
 }
 
-var file_kvorum_v1_metadata_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_kvorum_v1_metadata_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
 var file_kvorum_v1_metadata_proto_goTypes = []any{
 	(*Operation)(nil),                           // 0: kvorum.v1.Operation
 	(*Precondition)(nil),                        // 1: kvorum.v1.Precondition
@@ -1446,108 +1615,120 @@ var file_kvorum_v1_metadata_proto_goTypes = []any{
 	(*AwaitAppliedRequest)(nil),                 // 5: kvorum.v1.AwaitAppliedRequest
 	(*AwaitAppliedResponse)(nil),                // 6: kvorum.v1.AwaitAppliedResponse
 	(*Precondition_EntryVersion)(nil),           // 7: kvorum.v1.Precondition.EntryVersion
-	(*Precondition_TopicIs)(nil),                // 8: kvorum.v1.Precondition.TopicIs
-	(*Precondition_ConfigIs)(nil),               // 9: kvorum.v1.Precondition.ConfigIs
-	(*Precondition_BrokerIs)(nil),               // 10: kvorum.v1.Precondition.BrokerIs
-	(*Precondition_LockHeld)(nil),               // 11: kvorum.v1.Precondition.LockHeld
-	(*PutEntryRequest)(nil),                     // 12: kvorum.v1.PutEntryRequest
-	(*DeleteEntryRequest)(nil),                  // 13: kvorum.v1.DeleteEntryRequest
-	(*CreateTopicsRequest)(nil),                 // 14: kvorum.v1.CreateTopicsRequest
-	(*DeleteTopicsRequest)(nil),                 // 15: kvorum.v1.DeleteTopicsRequest
-	(*CreatePartitionsRequest)(nil),             // 16: kvorum.v1.CreatePartitionsRequest
-	(*AlterConfigsRequest)(nil),                 // 17: kvorum.v1.AlterConfigsRequest
-	(*AlterClientQuotasRequest)(nil),            // 18: kvorum.v1.AlterClientQuotasRequest
-	(*CreateAclsRequest)(nil),                   // 19: kvorum.v1.CreateAclsRequest
-	(*DeleteAclsRequest)(nil),                   // 20: kvorum.v1.DeleteAclsRequest
-	(*AlterUserScramCredentialsRequest)(nil),    // 21: kvorum.v1.AlterUserScramCredentialsRequest
-	(*UpdateFeaturesRequest)(nil),               // 22: kvorum.v1.UpdateFeaturesRequest
-	(*ElectLeadersRequest)(nil),                 // 23: kvorum.v1.ElectLeadersRequest
-	(*AlterPartitionReassignmentsRequest)(nil),  // 24: kvorum.v1.AlterPartitionReassignmentsRequest
-	(*DrainBrokerRequest)(nil),                  // 25: kvorum.v1.DrainBrokerRequest
-	(*UndrainBrokerRequest)(nil),                // 26: kvorum.v1.UndrainBrokerRequest
-	(*UnregisterBrokerRequest)(nil),             // 27: kvorum.v1.UnregisterBrokerRequest
-	(*PartitionClaim)(nil),                      // 28: kvorum.v1.PartitionClaim
-	(*WriteOptions)(nil),                        // 29: kvorum.v1.WriteOptions
-	(*PutEntryResponse)(nil),                    // 30: kvorum.v1.PutEntryResponse
-	(*DeleteEntryResponse)(nil),                 // 31: kvorum.v1.DeleteEntryResponse
-	(*CreateTopicsResponse)(nil),                // 32: kvorum.v1.CreateTopicsResponse
-	(*DeleteTopicsResponse)(nil),                // 33: kvorum.v1.DeleteTopicsResponse
-	(*CreatePartitionsResponse)(nil),            // 34: kvorum.v1.CreatePartitionsResponse
-	(*AlterConfigsResponse)(nil),                // 35: kvorum.v1.AlterConfigsResponse
-	(*AlterClientQuotasResponse)(nil),           // 36: kvorum.v1.AlterClientQuotasResponse
-	(*CreateAclsResponse)(nil),                  // 37: kvorum.v1.CreateAclsResponse
-	(*DeleteAclsResponse)(nil),                  // 38: kvorum.v1.DeleteAclsResponse
-	(*AlterUserScramCredentialsResponse)(nil),   // 39: kvorum.v1.AlterUserScramCredentialsResponse
-	(*UpdateFeaturesResponse)(nil),              // 40: kvorum.v1.UpdateFeaturesResponse
-	(*ElectLeadersResponse)(nil),                // 41: kvorum.v1.ElectLeadersResponse
-	(*AlterPartitionReassignmentsResponse)(nil), // 42: kvorum.v1.AlterPartitionReassignmentsResponse
-	(*DrainBrokerResponse)(nil),                 // 43: kvorum.v1.DrainBrokerResponse
-	(*UndrainBrokerResponse)(nil),               // 44: kvorum.v1.UndrainBrokerResponse
-	(*UnregisterBrokerResponse)(nil),            // 45: kvorum.v1.UnregisterBrokerResponse
-	(*ResponseHeader)(nil),                      // 46: kvorum.v1.ResponseHeader
-	(*Position)(nil),                            // 47: kvorum.v1.Position
-	(Wait)(0),                                   // 48: kvorum.v1.Wait
-	(*durationpb.Duration)(nil),                 // 49: google.protobuf.Duration
-	(*ConfigResource)(nil),                      // 50: kvorum.v1.ConfigResource
+	(*Precondition_EntryWrites)(nil),            // 8: kvorum.v1.Precondition.EntryWrites
+	(*Precondition_TopicIs)(nil),                // 9: kvorum.v1.Precondition.TopicIs
+	(*Precondition_ConfigIs)(nil),               // 10: kvorum.v1.Precondition.ConfigIs
+	(*Precondition_BrokerIs)(nil),               // 11: kvorum.v1.Precondition.BrokerIs
+	(*Precondition_LockHeld)(nil),               // 12: kvorum.v1.Precondition.LockHeld
+	(*PutEntryRequest)(nil),                     // 13: kvorum.v1.PutEntryRequest
+	(*DeleteEntryRequest)(nil),                  // 14: kvorum.v1.DeleteEntryRequest
+	(*CreateTopicsRequest)(nil),                 // 15: kvorum.v1.CreateTopicsRequest
+	(*DeleteTopicsRequest)(nil),                 // 16: kvorum.v1.DeleteTopicsRequest
+	(*CreatePartitionsRequest)(nil),             // 17: kvorum.v1.CreatePartitionsRequest
+	(*AlterConfigsRequest)(nil),                 // 18: kvorum.v1.AlterConfigsRequest
+	(*AlterClientQuotasRequest)(nil),            // 19: kvorum.v1.AlterClientQuotasRequest
+	(*CreateAclsRequest)(nil),                   // 20: kvorum.v1.CreateAclsRequest
+	(*DeleteAclsRequest)(nil),                   // 21: kvorum.v1.DeleteAclsRequest
+	(*AlterUserScramCredentialsRequest)(nil),    // 22: kvorum.v1.AlterUserScramCredentialsRequest
+	(*UpdateFeaturesRequest)(nil),               // 23: kvorum.v1.UpdateFeaturesRequest
+	(*ElectLeadersRequest)(nil),                 // 24: kvorum.v1.ElectLeadersRequest
+	(*AlterPartitionReassignmentsRequest)(nil),  // 25: kvorum.v1.AlterPartitionReassignmentsRequest
+	(*DrainBrokerRequest)(nil),                  // 26: kvorum.v1.DrainBrokerRequest
+	(*UndrainBrokerRequest)(nil),                // 27: kvorum.v1.UndrainBrokerRequest
+	(*UnregisterBrokerRequest)(nil),             // 28: kvorum.v1.UnregisterBrokerRequest
+	(*PutExpiringEntryRequest)(nil),             // 29: kvorum.v1.PutExpiringEntryRequest
+	(*DeleteEntriesRequest)(nil),                // 30: kvorum.v1.DeleteEntriesRequest
+	(*PartitionClaim)(nil),                      // 31: kvorum.v1.PartitionClaim
+	(*RangeState)(nil),                          // 32: kvorum.v1.RangeState
+	(*WriteOptions)(nil),                        // 33: kvorum.v1.WriteOptions
+	(*PutEntryResponse)(nil),                    // 34: kvorum.v1.PutEntryResponse
+	(*DeleteEntryResponse)(nil),                 // 35: kvorum.v1.DeleteEntryResponse
+	(*CreateTopicsResponse)(nil),                // 36: kvorum.v1.CreateTopicsResponse
+	(*DeleteTopicsResponse)(nil),                // 37: kvorum.v1.DeleteTopicsResponse
+	(*CreatePartitionsResponse)(nil),            // 38: kvorum.v1.CreatePartitionsResponse
+	(*AlterConfigsResponse)(nil),                // 39: kvorum.v1.AlterConfigsResponse
+	(*AlterClientQuotasResponse)(nil),           // 40: kvorum.v1.AlterClientQuotasResponse
+	(*CreateAclsResponse)(nil),                  // 41: kvorum.v1.CreateAclsResponse
+	(*DeleteAclsResponse)(nil),                  // 42: kvorum.v1.DeleteAclsResponse
+	(*AlterUserScramCredentialsResponse)(nil),   // 43: kvorum.v1.AlterUserScramCredentialsResponse
+	(*UpdateFeaturesResponse)(nil),              // 44: kvorum.v1.UpdateFeaturesResponse
+	(*ElectLeadersResponse)(nil),                // 45: kvorum.v1.ElectLeadersResponse
+	(*AlterPartitionReassignmentsResponse)(nil), // 46: kvorum.v1.AlterPartitionReassignmentsResponse
+	(*DrainBrokerResponse)(nil),                 // 47: kvorum.v1.DrainBrokerResponse
+	(*UndrainBrokerResponse)(nil),               // 48: kvorum.v1.UndrainBrokerResponse
+	(*UnregisterBrokerResponse)(nil),            // 49: kvorum.v1.UnregisterBrokerResponse
+	(*PutExpiringEntryResponse)(nil),            // 50: kvorum.v1.PutExpiringEntryResponse
+	(*DeleteEntriesResponse)(nil),               // 51: kvorum.v1.DeleteEntriesResponse
+	(*ResponseHeader)(nil),                      // 52: kvorum.v1.ResponseHeader
+	(*Position)(nil),                            // 53: kvorum.v1.Position
+	(Wait)(0),                                   // 54: kvorum.v1.Wait
+	(*durationpb.Duration)(nil),                 // 55: google.protobuf.Duration
+	(*ConfigResource)(nil),                      // 56: kvorum.v1.ConfigResource
 }
 var file_kvorum_v1_metadata_proto_depIdxs = []int32{
-	12, // 0: kvorum.v1.Operation.put_entry:type_name -> kvorum.v1.PutEntryRequest
-	13, // 1: kvorum.v1.Operation.delete_entry:type_name -> kvorum.v1.DeleteEntryRequest
-	14, // 2: kvorum.v1.Operation.create_topics:type_name -> kvorum.v1.CreateTopicsRequest
-	15, // 3: kvorum.v1.Operation.delete_topics:type_name -> kvorum.v1.DeleteTopicsRequest
-	16, // 4: kvorum.v1.Operation.create_partitions:type_name -> kvorum.v1.CreatePartitionsRequest
-	17, // 5: kvorum.v1.Operation.alter_configs:type_name -> kvorum.v1.AlterConfigsRequest
-	18, // 6: kvorum.v1.Operation.alter_client_quotas:type_name -> kvorum.v1.AlterClientQuotasRequest
-	19, // 7: kvorum.v1.Operation.create_acls:type_name -> kvorum.v1.CreateAclsRequest
-	20, // 8: kvorum.v1.Operation.delete_acls:type_name -> kvorum.v1.DeleteAclsRequest
-	21, // 9: kvorum.v1.Operation.alter_user_scram_credentials:type_name -> kvorum.v1.AlterUserScramCredentialsRequest
-	22, // 10: kvorum.v1.Operation.update_features:type_name -> kvorum.v1.UpdateFeaturesRequest
-	23, // 11: kvorum.v1.Operation.elect_leaders:type_name -> kvorum.v1.ElectLeadersRequest
-	24, // 12: kvorum.v1.Operation.alter_partition_reassignments:type_name -> kvorum.v1.AlterPartitionReassignmentsRequest
-	25, // 13: kvorum.v1.Operation.drain_broker:type_name -> kvorum.v1.DrainBrokerRequest
-	26, // 14: kvorum.v1.Operation.undrain_broker:type_name -> kvorum.v1.UndrainBrokerRequest
-	27, // 15: kvorum.v1.Operation.unregister_broker:type_name -> kvorum.v1.UnregisterBrokerRequest
-	7,  // 16: kvorum.v1.Precondition.entry:type_name -> kvorum.v1.Precondition.EntryVersion
-	8,  // 17: kvorum.v1.Precondition.topic:type_name -> kvorum.v1.Precondition.TopicIs
-	9,  // 18: kvorum.v1.Precondition.config:type_name -> kvorum.v1.Precondition.ConfigIs
-	10, // 19: kvorum.v1.Precondition.broker:type_name -> kvorum.v1.Precondition.BrokerIs
-	11, // 20: kvorum.v1.Precondition.lock:type_name -> kvorum.v1.Precondition.LockHeld
-	28, // 21: kvorum.v1.Precondition.claim:type_name -> kvorum.v1.PartitionClaim
-	0,  // 22: kvorum.v1.CommitRequest.operations:type_name -> kvorum.v1.Operation
-	1,  // 23: kvorum.v1.CommitRequest.preconditions:type_name -> kvorum.v1.Precondition
-	29, // 24: kvorum.v1.CommitRequest.options:type_name -> kvorum.v1.WriteOptions
-	30, // 25: kvorum.v1.OperationResult.put_entry:type_name -> kvorum.v1.PutEntryResponse
-	31, // 26: kvorum.v1.OperationResult.delete_entry:type_name -> kvorum.v1.DeleteEntryResponse
-	32, // 27: kvorum.v1.OperationResult.create_topics:type_name -> kvorum.v1.CreateTopicsResponse
-	33, // 28: kvorum.v1.OperationResult.delete_topics:type_name -> kvorum.v1.DeleteTopicsResponse
-	34, // 29: kvorum.v1.OperationResult.create_partitions:type_name -> kvorum.v1.CreatePartitionsResponse
-	35, // 30: kvorum.v1.OperationResult.alter_configs:type_name -> kvorum.v1.AlterConfigsResponse
-	36, // 31: kvorum.v1.OperationResult.alter_client_quotas:type_name -> kvorum.v1.AlterClientQuotasResponse
-	37, // 32: kvorum.v1.OperationResult.create_acls:type_name -> kvorum.v1.CreateAclsResponse
-	38, // 33: kvorum.v1.OperationResult.delete_acls:type_name -> kvorum.v1.DeleteAclsResponse
-	39, // 34: kvorum.v1.OperationResult.alter_user_scram_credentials:type_name -> kvorum.v1.AlterUserScramCredentialsResponse
-	40, // 35: kvorum.v1.OperationResult.update_features:type_name -> kvorum.v1.UpdateFeaturesResponse
-	41, // 36: kvorum.v1.OperationResult.elect_leaders:type_name -> kvorum.v1.ElectLeadersResponse
-	42, // 37: kvorum.v1.OperationResult.alter_partition_reassignments:type_name -> kvorum.v1.AlterPartitionReassignmentsResponse
-	43, // 38: kvorum.v1.OperationResult.drain_broker:type_name -> kvorum.v1.DrainBrokerResponse
-	44, // 39: kvorum.v1.OperationResult.undrain_broker:type_name -> kvorum.v1.UndrainBrokerResponse
-	45, // 40: kvorum.v1.OperationResult.unregister_broker:type_name -> kvorum.v1.UnregisterBrokerResponse
-	46, // 41: kvorum.v1.CommitResponse.header:type_name -> kvorum.v1.ResponseHeader
-	3,  // 42: kvorum.v1.CommitResponse.results:type_name -> kvorum.v1.OperationResult
-	47, // 43: kvorum.v1.AwaitAppliedRequest.position:type_name -> kvorum.v1.Position
-	48, // 44: kvorum.v1.AwaitAppliedRequest.wait:type_name -> kvorum.v1.Wait
-	49, // 45: kvorum.v1.AwaitAppliedRequest.wait_timeout:type_name -> google.protobuf.Duration
-	46, // 46: kvorum.v1.AwaitAppliedResponse.header:type_name -> kvorum.v1.ResponseHeader
-	50, // 47: kvorum.v1.Precondition.ConfigIs.resource:type_name -> kvorum.v1.ConfigResource
-	5,  // 48: kvorum.v1.MetadataService.AwaitApplied:input_type -> kvorum.v1.AwaitAppliedRequest
-	2,  // 49: kvorum.v1.MetadataService.Commit:input_type -> kvorum.v1.CommitRequest
-	6,  // 50: kvorum.v1.MetadataService.AwaitApplied:output_type -> kvorum.v1.AwaitAppliedResponse
-	4,  // 51: kvorum.v1.MetadataService.Commit:output_type -> kvorum.v1.CommitResponse
-	50, // [50:52] is the sub-list for method output_type
-	48, // [48:50] is the sub-list for method input_type
-	48, // [48:48] is the sub-list for extension type_name
-	48, // [48:48] is the sub-list for extension extendee
-	0,  // [0:48] is the sub-list for field type_name
+	13, // 0: kvorum.v1.Operation.put_entry:type_name -> kvorum.v1.PutEntryRequest
+	14, // 1: kvorum.v1.Operation.delete_entry:type_name -> kvorum.v1.DeleteEntryRequest
+	15, // 2: kvorum.v1.Operation.create_topics:type_name -> kvorum.v1.CreateTopicsRequest
+	16, // 3: kvorum.v1.Operation.delete_topics:type_name -> kvorum.v1.DeleteTopicsRequest
+	17, // 4: kvorum.v1.Operation.create_partitions:type_name -> kvorum.v1.CreatePartitionsRequest
+	18, // 5: kvorum.v1.Operation.alter_configs:type_name -> kvorum.v1.AlterConfigsRequest
+	19, // 6: kvorum.v1.Operation.alter_client_quotas:type_name -> kvorum.v1.AlterClientQuotasRequest
+	20, // 7: kvorum.v1.Operation.create_acls:type_name -> kvorum.v1.CreateAclsRequest
+	21, // 8: kvorum.v1.Operation.delete_acls:type_name -> kvorum.v1.DeleteAclsRequest
+	22, // 9: kvorum.v1.Operation.alter_user_scram_credentials:type_name -> kvorum.v1.AlterUserScramCredentialsRequest
+	23, // 10: kvorum.v1.Operation.update_features:type_name -> kvorum.v1.UpdateFeaturesRequest
+	24, // 11: kvorum.v1.Operation.elect_leaders:type_name -> kvorum.v1.ElectLeadersRequest
+	25, // 12: kvorum.v1.Operation.alter_partition_reassignments:type_name -> kvorum.v1.AlterPartitionReassignmentsRequest
+	26, // 13: kvorum.v1.Operation.drain_broker:type_name -> kvorum.v1.DrainBrokerRequest
+	27, // 14: kvorum.v1.Operation.undrain_broker:type_name -> kvorum.v1.UndrainBrokerRequest
+	28, // 15: kvorum.v1.Operation.unregister_broker:type_name -> kvorum.v1.UnregisterBrokerRequest
+	29, // 16: kvorum.v1.Operation.put_expiring_entry:type_name -> kvorum.v1.PutExpiringEntryRequest
+	30, // 17: kvorum.v1.Operation.delete_entries:type_name -> kvorum.v1.DeleteEntriesRequest
+	7,  // 18: kvorum.v1.Precondition.entry:type_name -> kvorum.v1.Precondition.EntryVersion
+	9,  // 19: kvorum.v1.Precondition.topic:type_name -> kvorum.v1.Precondition.TopicIs
+	10, // 20: kvorum.v1.Precondition.config:type_name -> kvorum.v1.Precondition.ConfigIs
+	11, // 21: kvorum.v1.Precondition.broker:type_name -> kvorum.v1.Precondition.BrokerIs
+	12, // 22: kvorum.v1.Precondition.lock:type_name -> kvorum.v1.Precondition.LockHeld
+	31, // 23: kvorum.v1.Precondition.claim:type_name -> kvorum.v1.PartitionClaim
+	8,  // 24: kvorum.v1.Precondition.entry_writes:type_name -> kvorum.v1.Precondition.EntryWrites
+	32, // 25: kvorum.v1.Precondition.range:type_name -> kvorum.v1.RangeState
+	0,  // 26: kvorum.v1.CommitRequest.operations:type_name -> kvorum.v1.Operation
+	1,  // 27: kvorum.v1.CommitRequest.preconditions:type_name -> kvorum.v1.Precondition
+	33, // 28: kvorum.v1.CommitRequest.options:type_name -> kvorum.v1.WriteOptions
+	34, // 29: kvorum.v1.OperationResult.put_entry:type_name -> kvorum.v1.PutEntryResponse
+	35, // 30: kvorum.v1.OperationResult.delete_entry:type_name -> kvorum.v1.DeleteEntryResponse
+	36, // 31: kvorum.v1.OperationResult.create_topics:type_name -> kvorum.v1.CreateTopicsResponse
+	37, // 32: kvorum.v1.OperationResult.delete_topics:type_name -> kvorum.v1.DeleteTopicsResponse
+	38, // 33: kvorum.v1.OperationResult.create_partitions:type_name -> kvorum.v1.CreatePartitionsResponse
+	39, // 34: kvorum.v1.OperationResult.alter_configs:type_name -> kvorum.v1.AlterConfigsResponse
+	40, // 35: kvorum.v1.OperationResult.alter_client_quotas:type_name -> kvorum.v1.AlterClientQuotasResponse
+	41, // 36: kvorum.v1.OperationResult.create_acls:type_name -> kvorum.v1.CreateAclsResponse
+	42, // 37: kvorum.v1.OperationResult.delete_acls:type_name -> kvorum.v1.DeleteAclsResponse
+	43, // 38: kvorum.v1.OperationResult.alter_user_scram_credentials:type_name -> kvorum.v1.AlterUserScramCredentialsResponse
+	44, // 39: kvorum.v1.OperationResult.update_features:type_name -> kvorum.v1.UpdateFeaturesResponse
+	45, // 40: kvorum.v1.OperationResult.elect_leaders:type_name -> kvorum.v1.ElectLeadersResponse
+	46, // 41: kvorum.v1.OperationResult.alter_partition_reassignments:type_name -> kvorum.v1.AlterPartitionReassignmentsResponse
+	47, // 42: kvorum.v1.OperationResult.drain_broker:type_name -> kvorum.v1.DrainBrokerResponse
+	48, // 43: kvorum.v1.OperationResult.undrain_broker:type_name -> kvorum.v1.UndrainBrokerResponse
+	49, // 44: kvorum.v1.OperationResult.unregister_broker:type_name -> kvorum.v1.UnregisterBrokerResponse
+	50, // 45: kvorum.v1.OperationResult.put_expiring_entry:type_name -> kvorum.v1.PutExpiringEntryResponse
+	51, // 46: kvorum.v1.OperationResult.delete_entries:type_name -> kvorum.v1.DeleteEntriesResponse
+	52, // 47: kvorum.v1.CommitResponse.header:type_name -> kvorum.v1.ResponseHeader
+	3,  // 48: kvorum.v1.CommitResponse.results:type_name -> kvorum.v1.OperationResult
+	53, // 49: kvorum.v1.AwaitAppliedRequest.position:type_name -> kvorum.v1.Position
+	54, // 50: kvorum.v1.AwaitAppliedRequest.wait:type_name -> kvorum.v1.Wait
+	55, // 51: kvorum.v1.AwaitAppliedRequest.wait_timeout:type_name -> google.protobuf.Duration
+	52, // 52: kvorum.v1.AwaitAppliedResponse.header:type_name -> kvorum.v1.ResponseHeader
+	56, // 53: kvorum.v1.Precondition.ConfigIs.resource:type_name -> kvorum.v1.ConfigResource
+	5,  // 54: kvorum.v1.MetadataService.AwaitApplied:input_type -> kvorum.v1.AwaitAppliedRequest
+	2,  // 55: kvorum.v1.MetadataService.Commit:input_type -> kvorum.v1.CommitRequest
+	6,  // 56: kvorum.v1.MetadataService.AwaitApplied:output_type -> kvorum.v1.AwaitAppliedResponse
+	4,  // 57: kvorum.v1.MetadataService.Commit:output_type -> kvorum.v1.CommitResponse
+	56, // [56:58] is the sub-list for method output_type
+	54, // [54:56] is the sub-list for method input_type
+	54, // [54:54] is the sub-list for extension type_name
+	54, // [54:54] is the sub-list for extension extendee
+	0,  // [0:54] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_metadata_proto_init() }
@@ -1582,6 +1763,8 @@ func file_kvorum_v1_metadata_proto_init() {
 		(*Operation_DrainBroker)(nil),
 		(*Operation_UndrainBroker)(nil),
 		(*Operation_UnregisterBroker)(nil),
+		(*Operation_PutExpiringEntry)(nil),
+		(*Operation_DeleteEntries)(nil),
 	}
 	file_kvorum_v1_metadata_proto_msgTypes[1].OneofWrappers = []any{
 		(*Precondition_Entry)(nil),
@@ -1590,6 +1773,8 @@ func file_kvorum_v1_metadata_proto_init() {
 		(*Precondition_Broker)(nil),
 		(*Precondition_Lock)(nil),
 		(*Precondition_Claim)(nil),
+		(*Precondition_EntryWrites_)(nil),
+		(*Precondition_Range)(nil),
 	}
 	file_kvorum_v1_metadata_proto_msgTypes[3].OneofWrappers = []any{
 		(*OperationResult_PutEntry)(nil),
@@ -1608,15 +1793,17 @@ func file_kvorum_v1_metadata_proto_init() {
 		(*OperationResult_DrainBroker)(nil),
 		(*OperationResult_UndrainBroker)(nil),
 		(*OperationResult_UnregisterBroker)(nil),
+		(*OperationResult_PutExpiringEntry)(nil),
+		(*OperationResult_DeleteEntries)(nil),
 	}
-	file_kvorum_v1_metadata_proto_msgTypes[9].OneofWrappers = []any{}
+	file_kvorum_v1_metadata_proto_msgTypes[10].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_metadata_proto_rawDesc), len(file_kvorum_v1_metadata_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   12,
+			NumMessages:   13,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

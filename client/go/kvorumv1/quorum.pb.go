@@ -1128,11 +1128,12 @@ type DataPlaneStatus struct {
 	UnfencingDisabled             bool                   `protobuf:"varint,10,opt,name=unfencing_disabled,json=unfencingDisabled,proto3" json:"unfencing_disabled,omitempty"` // broker.unfence.enable is false for all brokers
 	AwaitsResume                  bool                   `protobuf:"varint,11,opt,name=awaits_resume,json=awaitsResume,proto3" json:"awaits_resume,omitempty"`                // the cluster was restored from a backup and is not resumed yet
 	// The Kafka listener is closed after a restore or a recovery, until KafkaService.ResumeKafka.
-	KafkaListenerHeld bool                             `protobuf:"varint,20,opt,name=kafka_listener_held,json=kafkaListenerHeld,proto3" json:"kafka_listener_held,omitempty"`
-	DrainedBrokers    []int32                          `protobuf:"varint,21,rep,packed,name=drained_brokers,json=drainedBrokers,proto3" json:"drained_brokers,omitempty"`
-	RefusedBrokers    []*DataPlaneStatus_RefusedBroker `protobuf:"bytes,22,rep,name=refused_brokers,json=refusedBrokers,proto3" json:"refused_brokers,omitempty"`             // by id
-	StalledBrokers    []int32                          `protobuf:"varint,23,rep,packed,name=stalled_brokers,json=stalledBrokers,proto3" json:"stalled_brokers,omitempty"`     // see StalledBrokersRecord
-	LacksKafkaHistory bool                             `protobuf:"varint,24,opt,name=lacks_kafka_history,json=lacksKafkaHistory,proto3" json:"lacks_kafka_history,omitempty"` // a Kafka cluster's level is too low for KafkaHistoryRecord
+	KafkaListenerHeld bool                                `protobuf:"varint,20,opt,name=kafka_listener_held,json=kafkaListenerHeld,proto3" json:"kafka_listener_held,omitempty"`
+	DrainedBrokers    []int32                             `protobuf:"varint,21,rep,packed,name=drained_brokers,json=drainedBrokers,proto3" json:"drained_brokers,omitempty"`
+	RefusedBrokers    []*DataPlaneStatus_RefusedBroker    `protobuf:"bytes,22,rep,name=refused_brokers,json=refusedBrokers,proto3" json:"refused_brokers,omitempty"`             // by id
+	StalledBrokers    []int32                             `protobuf:"varint,23,rep,packed,name=stalled_brokers,json=stalledBrokers,proto3" json:"stalled_brokers,omitempty"`     // see StalledBrokersRecord
+	LacksKafkaHistory bool                                `protobuf:"varint,24,opt,name=lacks_kafka_history,json=lacksKafkaHistory,proto3" json:"lacks_kafka_history,omitempty"` // a Kafka cluster's level is too low for KafkaHistoryRecord
+	FillingNamespaces []*DataPlaneStatus_FillingNamespace `protobuf:"bytes,50,rep,name=filling_namespaces,json=fillingNamespaces,proto3" json:"filling_namespaces,omitempty"`    // the 10 fullest, in descending order
 	// The longest recent delay of the leader's Kafka listener. 0 unless it is overloaded.
 	KafkaListenerDelayMs   int64                                 `protobuf:"varint,30,opt,name=kafka_listener_delay_ms,json=kafkaListenerDelayMs,proto3" json:"kafka_listener_delay_ms,omitempty"`
 	DeclinedPartitions     []*DataPlaneStatus_DeclinedPartitions `protobuf:"bytes,25,rep,name=declined_partitions,json=declinedPartitions,proto3" json:"declined_partitions,omitempty"`
@@ -1140,8 +1141,12 @@ type DataPlaneStatus struct {
 	UnservedPartitionCount int64                                 `protobuf:"varint,27,opt,name=unserved_partition_count,json=unservedPartitionCount,proto3" json:"unserved_partition_count,omitempty"` // does not include offline partitions
 	LongLeaseBrokers       []int32                               `protobuf:"varint,28,rep,packed,name=long_lease_brokers,json=longLeaseBrokers,proto3" json:"long_lease_brokers,omitempty"`            // their leases exceed max-lease-ms
 	HealingLacksSizesOf    []int32                               `protobuf:"varint,35,rep,packed,name=healing_lacks_sizes_of,json=healingLacksSizesOf,proto3" json:"healing_lacks_sizes_of,omitempty"` // as in BalanceStatus
-	unknownFields          protoimpl.UnknownFields
-	sizeCache              protoimpl.SizeCache
+	Services               []*DataPlaneStatus_Service            `protobuf:"bytes,40,rep,name=services,proto3" json:"services,omitempty"`                                                              // at most 1,000 with a problem, and 1,000 others
+	// These two are totals over all exclusive topics.
+	UnassignedPartitionCount int64 `protobuf:"varint,41,opt,name=unassigned_partition_count,json=unassignedPartitionCount,proto3" json:"unassigned_partition_count,omitempty"` // the offline ones, including parked ones
+	ServiceUnservedCount     int64 `protobuf:"varint,42,opt,name=service_unserved_count,json=serviceUnservedCount,proto3" json:"service_unserved_count,omitempty"`             // see Service.unserved_count
+	unknownFields            protoimpl.UnknownFields
+	sizeCache                protoimpl.SizeCache
 }
 
 func (x *DataPlaneStatus) Reset() {
@@ -1286,6 +1291,13 @@ func (x *DataPlaneStatus) GetLacksKafkaHistory() bool {
 	return false
 }
 
+func (x *DataPlaneStatus) GetFillingNamespaces() []*DataPlaneStatus_FillingNamespace {
+	if x != nil {
+		return x.FillingNamespaces
+	}
+	return nil
+}
+
 func (x *DataPlaneStatus) GetKafkaListenerDelayMs() int64 {
 	if x != nil {
 		return x.KafkaListenerDelayMs
@@ -1326,6 +1338,27 @@ func (x *DataPlaneStatus) GetHealingLacksSizesOf() []int32 {
 		return x.HealingLacksSizesOf
 	}
 	return nil
+}
+
+func (x *DataPlaneStatus) GetServices() []*DataPlaneStatus_Service {
+	if x != nil {
+		return x.Services
+	}
+	return nil
+}
+
+func (x *DataPlaneStatus) GetUnassignedPartitionCount() int64 {
+	if x != nil {
+		return x.UnassignedPartitionCount
+	}
+	return 0
+}
+
+func (x *DataPlaneStatus) GetServiceUnservedCount() int64 {
+	if x != nil {
+		return x.ServiceUnservedCount
+	}
+	return 0
 }
 
 // The security settings of the answering node. A cluster is only as secure as its least secure
@@ -1858,19 +1891,73 @@ func (x *DataPlaneStatus_RefusedBroker) GetReason() string {
 	return ""
 }
 
+// A namespace, or the whole store, that has used at least 80% of a limit.
+type DataPlaneStatus_FillingNamespace struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          *string                `protobuf:"bytes,1,opt,name=name,proto3,oneof" json:"name,omitempty"` // absent: the store
+	Percent       int64                  `protobuf:"varint,2,opt,name=percent,proto3" json:"percent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DataPlaneStatus_FillingNamespace) Reset() {
+	*x = DataPlaneStatus_FillingNamespace{}
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DataPlaneStatus_FillingNamespace) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DataPlaneStatus_FillingNamespace) ProtoMessage() {}
+
+func (x *DataPlaneStatus_FillingNamespace) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DataPlaneStatus_FillingNamespace.ProtoReflect.Descriptor instead.
+func (*DataPlaneStatus_FillingNamespace) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 1}
+}
+
+func (x *DataPlaneStatus_FillingNamespace) GetName() string {
+	if x != nil && x.Name != nil {
+		return *x.Name
+	}
+	return ""
+}
+
+func (x *DataPlaneStatus_FillingNamespace) GetPercent() int64 {
+	if x != nil {
+		return x.Percent
+	}
+	return 0
+}
+
 // Partitions of one exclusive topic that a broker has recently failed to open.
 type DataPlaneStatus_DeclinedPartitions struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	BrokerId         int32                  `protobuf:"varint,1,opt,name=broker_id,json=brokerId,proto3" json:"broker_id,omitempty"`
 	Topic            string                 `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
 	PartitionIndexes []int32                `protobuf:"varint,3,rep,packed,name=partition_indexes,json=partitionIndexes,proto3" json:"partition_indexes,omitempty"` // the first 10
+	NodeName         string                 `protobuf:"bytes,4,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *DataPlaneStatus_DeclinedPartitions) Reset() {
 	*x = DataPlaneStatus_DeclinedPartitions{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[22]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1882,7 +1969,7 @@ func (x *DataPlaneStatus_DeclinedPartitions) String() string {
 func (*DataPlaneStatus_DeclinedPartitions) ProtoMessage() {}
 
 func (x *DataPlaneStatus_DeclinedPartitions) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[22]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1895,7 +1982,7 @@ func (x *DataPlaneStatus_DeclinedPartitions) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use DataPlaneStatus_DeclinedPartitions.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_DeclinedPartitions) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 1}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 2}
 }
 
 func (x *DataPlaneStatus_DeclinedPartitions) GetBrokerId() int32 {
@@ -1919,7 +2006,14 @@ func (x *DataPlaneStatus_DeclinedPartitions) GetPartitionIndexes() []int32 {
 	return nil
 }
 
-// A partition of an exclusive topic that its node has not served for longer than a lease.
+func (x *DataPlaneStatus_DeclinedPartitions) GetNodeName() string {
+	if x != nil {
+		return x.NodeName
+	}
+	return ""
+}
+
+// A partition of an exclusive topic that has a node, but has not been open for longer than a lease.
 type DataPlaneStatus_UnservedPartition struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Topic          string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
@@ -1933,7 +2027,7 @@ type DataPlaneStatus_UnservedPartition struct {
 
 func (x *DataPlaneStatus_UnservedPartition) Reset() {
 	*x = DataPlaneStatus_UnservedPartition{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[23]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1945,7 +2039,7 @@ func (x *DataPlaneStatus_UnservedPartition) String() string {
 func (*DataPlaneStatus_UnservedPartition) ProtoMessage() {}
 
 func (x *DataPlaneStatus_UnservedPartition) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[23]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1958,7 +2052,7 @@ func (x *DataPlaneStatus_UnservedPartition) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use DataPlaneStatus_UnservedPartition.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_UnservedPartition) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 2}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 3}
 }
 
 func (x *DataPlaneStatus_UnservedPartition) GetTopic() string {
@@ -1992,6 +2086,238 @@ func (x *DataPlaneStatus_UnservedPartition) GetState() PartitionOwner_State {
 func (x *DataPlaneStatus_UnservedPartition) GetDurationMs() int64 {
 	if x != nil {
 		return x.DurationMs
+	}
+	return 0
+}
+
+// One exclusive topic and its nodes.
+type DataPlaneStatus_Service struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Topic          string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	PartitionCount int32                  `protobuf:"varint,2,opt,name=partition_count,json=partitionCount,proto3" json:"partition_count,omitempty"`
+	NodeCount      int32                  `protobuf:"varint,3,opt,name=node_count,json=nodeCount,proto3" json:"node_count,omitempty"` // excluding those that are stopping
+	// The partitions without a node, and those that have not been open for longer than a lease. It
+	// excludes those that an operator has parked.
+	UnservedCount      int32                               `protobuf:"varint,4,opt,name=unserved_count,json=unservedCount,proto3" json:"unserved_count,omitempty"`
+	Unassigned         *DataPlaneStatus_Service_Partitions `protobuf:"bytes,5,opt,name=unassigned,proto3" json:"unassigned,omitempty"` // without a node, and not parked
+	ParkedByController *DataPlaneStatus_Service_Partitions `protobuf:"bytes,6,opt,name=parked_by_controller,json=parkedByController,proto3" json:"parked_by_controller,omitempty"`
+	ParkedByOperator   *DataPlaneStatus_Service_Partitions `protobuf:"bytes,7,opt,name=parked_by_operator,json=parkedByOperator,proto3" json:"parked_by_operator,omitempty"`
+	ProbationNodes     []string                            `protobuf:"bytes,8,rep,name=probation_nodes,json=probationNodes,proto3" json:"probation_nodes,omitempty"` // the names of the first 10
+	WildcardNodes      []string                            `protobuf:"bytes,9,rep,name=wildcard_nodes,json=wildcardNodes,proto3" json:"wildcard_nodes,omitempty"`    // the first 10 with an address such as 0.0.0.0, and that address
+	// These two count from the start of the current leadership.
+	CrashCount    int64                            `protobuf:"varint,10,opt,name=crash_count,json=crashCount,proto3" json:"crash_count,omitempty"`
+	Moves         []*DataPlaneStatus_Service_Moves `protobuf:"bytes,11,rep,name=moves,proto3" json:"moves,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DataPlaneStatus_Service) Reset() {
+	*x = DataPlaneStatus_Service{}
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DataPlaneStatus_Service) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DataPlaneStatus_Service) ProtoMessage() {}
+
+func (x *DataPlaneStatus_Service) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DataPlaneStatus_Service.ProtoReflect.Descriptor instead.
+func (*DataPlaneStatus_Service) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 4}
+}
+
+func (x *DataPlaneStatus_Service) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *DataPlaneStatus_Service) GetPartitionCount() int32 {
+	if x != nil {
+		return x.PartitionCount
+	}
+	return 0
+}
+
+func (x *DataPlaneStatus_Service) GetNodeCount() int32 {
+	if x != nil {
+		return x.NodeCount
+	}
+	return 0
+}
+
+func (x *DataPlaneStatus_Service) GetUnservedCount() int32 {
+	if x != nil {
+		return x.UnservedCount
+	}
+	return 0
+}
+
+func (x *DataPlaneStatus_Service) GetUnassigned() *DataPlaneStatus_Service_Partitions {
+	if x != nil {
+		return x.Unassigned
+	}
+	return nil
+}
+
+func (x *DataPlaneStatus_Service) GetParkedByController() *DataPlaneStatus_Service_Partitions {
+	if x != nil {
+		return x.ParkedByController
+	}
+	return nil
+}
+
+func (x *DataPlaneStatus_Service) GetParkedByOperator() *DataPlaneStatus_Service_Partitions {
+	if x != nil {
+		return x.ParkedByOperator
+	}
+	return nil
+}
+
+func (x *DataPlaneStatus_Service) GetProbationNodes() []string {
+	if x != nil {
+		return x.ProbationNodes
+	}
+	return nil
+}
+
+func (x *DataPlaneStatus_Service) GetWildcardNodes() []string {
+	if x != nil {
+		return x.WildcardNodes
+	}
+	return nil
+}
+
+func (x *DataPlaneStatus_Service) GetCrashCount() int64 {
+	if x != nil {
+		return x.CrashCount
+	}
+	return 0
+}
+
+func (x *DataPlaneStatus_Service) GetMoves() []*DataPlaneStatus_Service_Moves {
+	if x != nil {
+		return x.Moves
+	}
+	return nil
+}
+
+type DataPlaneStatus_Service_Partitions struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Count         int32                  `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	Indexes       []int32                `protobuf:"varint,2,rep,packed,name=indexes,proto3" json:"indexes,omitempty"` // the first 10
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DataPlaneStatus_Service_Partitions) Reset() {
+	*x = DataPlaneStatus_Service_Partitions{}
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DataPlaneStatus_Service_Partitions) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DataPlaneStatus_Service_Partitions) ProtoMessage() {}
+
+func (x *DataPlaneStatus_Service_Partitions) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DataPlaneStatus_Service_Partitions.ProtoReflect.Descriptor instead.
+func (*DataPlaneStatus_Service_Partitions) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 4, 0}
+}
+
+func (x *DataPlaneStatus_Service_Partitions) GetCount() int32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *DataPlaneStatus_Service_Partitions) GetIndexes() []int32 {
+	if x != nil {
+		return x.Indexes
+	}
+	return nil
+}
+
+type DataPlaneStatus_Service_Moves struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Cause         string                 `protobuf:"bytes,1,opt,name=cause,proto3" json:"cause,omitempty"`
+	Count         int64                  `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DataPlaneStatus_Service_Moves) Reset() {
+	*x = DataPlaneStatus_Service_Moves{}
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DataPlaneStatus_Service_Moves) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DataPlaneStatus_Service_Moves) ProtoMessage() {}
+
+func (x *DataPlaneStatus_Service_Moves) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DataPlaneStatus_Service_Moves.ProtoReflect.Descriptor instead.
+func (*DataPlaneStatus_Service_Moves) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 4, 1}
+}
+
+func (x *DataPlaneStatus_Service_Moves) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *DataPlaneStatus_Service_Moves) GetCount() int64 {
+	if x != nil {
+		return x.Count
 	}
 	return 0
 }
@@ -2079,7 +2405,7 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x05cause\x18\x01 \x01(\tR\x05cause\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x120\n" +
 	"\x14empty_data_directory\x18\x03 \x01(\bR\x12emptyDataDirectory\x12,\n" +
-	"\x12other_directory_id\x18\x04 \x01(\tR\x10otherDirectoryId\"\xbf\f\n" +
+	"\x12other_directory_id\x18\x04 \x01(\tR\x10otherDirectoryId\"\xff\x14\n" +
 	"\x0fDataPlaneStatus\x12!\n" +
 	"\fbroker_count\x18\x01 \x01(\x05R\vbrokerCount\x12.\n" +
 	"\x13active_broker_count\x18\x02 \x01(\x05R\x11activeBrokerCount\x12%\n" +
@@ -2097,27 +2423,60 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x0fdrained_brokers\x18\x15 \x03(\x05R\x0edrainedBrokers\x12Q\n" +
 	"\x0frefused_brokers\x18\x16 \x03(\v2(.kvorum.v1.DataPlaneStatus.RefusedBrokerR\x0erefusedBrokers\x12'\n" +
 	"\x0fstalled_brokers\x18\x17 \x03(\x05R\x0estalledBrokers\x12.\n" +
-	"\x13lacks_kafka_history\x18\x18 \x01(\bR\x11lacksKafkaHistory\x125\n" +
+	"\x13lacks_kafka_history\x18\x18 \x01(\bR\x11lacksKafkaHistory\x12Z\n" +
+	"\x12filling_namespaces\x182 \x03(\v2+.kvorum.v1.DataPlaneStatus.FillingNamespaceR\x11fillingNamespaces\x125\n" +
 	"\x17kafka_listener_delay_ms\x18\x1e \x01(\x03R\x14kafkaListenerDelayMs\x12^\n" +
 	"\x13declined_partitions\x18\x19 \x03(\v2-.kvorum.v1.DataPlaneStatus.DeclinedPartitionsR\x12declinedPartitions\x12]\n" +
 	"\x13unserved_partitions\x18\x1a \x03(\v2,.kvorum.v1.DataPlaneStatus.UnservedPartitionR\x12unservedPartitions\x128\n" +
 	"\x18unserved_partition_count\x18\x1b \x01(\x03R\x16unservedPartitionCount\x12,\n" +
 	"\x12long_lease_brokers\x18\x1c \x03(\x05R\x10longLeaseBrokers\x123\n" +
-	"\x16healing_lacks_sizes_of\x18# \x03(\x05R\x13healingLacksSizesOf\x1aD\n" +
+	"\x16healing_lacks_sizes_of\x18# \x03(\x05R\x13healingLacksSizesOf\x12>\n" +
+	"\bservices\x18( \x03(\v2\".kvorum.v1.DataPlaneStatus.ServiceR\bservices\x12<\n" +
+	"\x1aunassigned_partition_count\x18) \x01(\x03R\x18unassignedPartitionCount\x124\n" +
+	"\x16service_unserved_count\x18* \x01(\x03R\x14serviceUnservedCount\x1aD\n" +
 	"\rRefusedBroker\x12\x1b\n" +
 	"\tbroker_id\x18\x01 \x01(\x05R\bbrokerId\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\x1at\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x1aN\n" +
+	"\x10FillingNamespace\x12\x17\n" +
+	"\x04name\x18\x01 \x01(\tH\x00R\x04name\x88\x01\x01\x12\x18\n" +
+	"\apercent\x18\x02 \x01(\x03R\apercentB\a\n" +
+	"\x05_name\x1a\x91\x01\n" +
 	"\x12DeclinedPartitions\x12\x1b\n" +
 	"\tbroker_id\x18\x01 \x01(\x05R\bbrokerId\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12+\n" +
-	"\x11partition_indexes\x18\x03 \x03(\x05R\x10partitionIndexes\x1a\xc7\x01\n" +
+	"\x11partition_indexes\x18\x03 \x03(\x05R\x10partitionIndexes\x12\x1b\n" +
+	"\tnode_name\x18\x04 \x01(\tR\bnodeName\x1a\xc7\x01\n" +
 	"\x11UnservedPartition\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12'\n" +
 	"\x0fpartition_index\x18\x02 \x01(\x05R\x0epartitionIndex\x12\x1b\n" +
 	"\tnode_name\x18\x03 \x01(\tR\bnodeName\x125\n" +
 	"\x05state\x18\x04 \x01(\x0e2\x1f.kvorum.v1.PartitionOwner.StateR\x05state\x12\x1f\n" +
 	"\vduration_ms\x18\x05 \x01(\x03R\n" +
-	"durationMs\"\xea\x02\n" +
+	"durationMs\x1a\xbf\x05\n" +
+	"\aService\x12\x14\n" +
+	"\x05topic\x18\x01 \x01(\tR\x05topic\x12'\n" +
+	"\x0fpartition_count\x18\x02 \x01(\x05R\x0epartitionCount\x12\x1d\n" +
+	"\n" +
+	"node_count\x18\x03 \x01(\x05R\tnodeCount\x12%\n" +
+	"\x0eunserved_count\x18\x04 \x01(\x05R\runservedCount\x12M\n" +
+	"\n" +
+	"unassigned\x18\x05 \x01(\v2-.kvorum.v1.DataPlaneStatus.Service.PartitionsR\n" +
+	"unassigned\x12_\n" +
+	"\x14parked_by_controller\x18\x06 \x01(\v2-.kvorum.v1.DataPlaneStatus.Service.PartitionsR\x12parkedByController\x12[\n" +
+	"\x12parked_by_operator\x18\a \x01(\v2-.kvorum.v1.DataPlaneStatus.Service.PartitionsR\x10parkedByOperator\x12'\n" +
+	"\x0fprobation_nodes\x18\b \x03(\tR\x0eprobationNodes\x12%\n" +
+	"\x0ewildcard_nodes\x18\t \x03(\tR\rwildcardNodes\x12\x1f\n" +
+	"\vcrash_count\x18\n" +
+	" \x01(\x03R\n" +
+	"crashCount\x12>\n" +
+	"\x05moves\x18\v \x03(\v2(.kvorum.v1.DataPlaneStatus.Service.MovesR\x05moves\x1a<\n" +
+	"\n" +
+	"Partitions\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\x05R\x05count\x12\x18\n" +
+	"\aindexes\x18\x02 \x03(\x05R\aindexes\x1a3\n" +
+	"\x05Moves\x12\x14\n" +
+	"\x05cause\x18\x01 \x01(\tR\x05cause\x12\x14\n" +
+	"\x05count\x18\x02 \x01(\x03R\x05count\"\xea\x02\n" +
 	"\fNodeSecurity\x12\x19\n" +
 	"\btls_mode\x18\x01 \x01(\tR\atlsMode\x12$\n" +
 	"\rauthorization\x18\x02 \x01(\tR\rauthorization\x12\x1c\n" +
@@ -2203,7 +2562,7 @@ func file_kvorum_v1_quorum_proto_rawDescGZIP() []byte {
 }
 
 var file_kvorum_v1_quorum_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_kvorum_v1_quorum_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_kvorum_v1_quorum_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_kvorum_v1_quorum_proto_goTypes = []any{
 	(DiskState)(0),                             // 0: kvorum.v1.DiskState
 	(*QuorumVoter)(nil),                        // 1: kvorum.v1.QuorumVoter
@@ -2228,60 +2587,70 @@ var file_kvorum_v1_quorum_proto_goTypes = []any{
 	(*DescribeQuorumResponse)(nil),             // 20: kvorum.v1.DescribeQuorumResponse
 	(*Rival)(nil),                              // 21: kvorum.v1.Rival
 	(*DataPlaneStatus_RefusedBroker)(nil),      // 22: kvorum.v1.DataPlaneStatus.RefusedBroker
-	(*DataPlaneStatus_DeclinedPartitions)(nil), // 23: kvorum.v1.DataPlaneStatus.DeclinedPartitions
-	(*DataPlaneStatus_UnservedPartition)(nil),  // 24: kvorum.v1.DataPlaneStatus.UnservedPartition
-	(*Endpoint)(nil),                           // 25: kvorum.v1.Endpoint
-	(*ResponseHeader)(nil),                     // 26: kvorum.v1.ResponseHeader
-	(PartitionOwner_State)(0),                  // 27: kvorum.v1.PartitionOwner.State
+	(*DataPlaneStatus_FillingNamespace)(nil),   // 23: kvorum.v1.DataPlaneStatus.FillingNamespace
+	(*DataPlaneStatus_DeclinedPartitions)(nil), // 24: kvorum.v1.DataPlaneStatus.DeclinedPartitions
+	(*DataPlaneStatus_UnservedPartition)(nil),  // 25: kvorum.v1.DataPlaneStatus.UnservedPartition
+	(*DataPlaneStatus_Service)(nil),            // 26: kvorum.v1.DataPlaneStatus.Service
+	(*DataPlaneStatus_Service_Partitions)(nil), // 27: kvorum.v1.DataPlaneStatus.Service.Partitions
+	(*DataPlaneStatus_Service_Moves)(nil),      // 28: kvorum.v1.DataPlaneStatus.Service.Moves
+	(*Endpoint)(nil),                           // 29: kvorum.v1.Endpoint
+	(*ResponseHeader)(nil),                     // 30: kvorum.v1.ResponseHeader
+	(PartitionOwner_State)(0),                  // 31: kvorum.v1.PartitionOwner.State
 }
 var file_kvorum_v1_quorum_proto_depIdxs = []int32{
-	25, // 0: kvorum.v1.QuorumVoter.controller_endpoint:type_name -> kvorum.v1.Endpoint
+	29, // 0: kvorum.v1.QuorumVoter.controller_endpoint:type_name -> kvorum.v1.Endpoint
 	1,  // 1: kvorum.v1.QuorumView.voters:type_name -> kvorum.v1.QuorumVoter
 	1,  // 2: kvorum.v1.AddVoterRequest.voter:type_name -> kvorum.v1.QuorumVoter
-	26, // 3: kvorum.v1.AddVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	30, // 3: kvorum.v1.AddVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
 	2,  // 4: kvorum.v1.AddVoterResponse.quorum:type_name -> kvorum.v1.QuorumView
-	26, // 5: kvorum.v1.RemoveVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	30, // 5: kvorum.v1.RemoveVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
 	2,  // 6: kvorum.v1.RemoveVoterResponse.quorum:type_name -> kvorum.v1.QuorumView
 	1,  // 7: kvorum.v1.UpdateVoterRequest.voter:type_name -> kvorum.v1.QuorumVoter
-	26, // 8: kvorum.v1.UpdateVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	30, // 8: kvorum.v1.UpdateVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
 	2,  // 9: kvorum.v1.UpdateVoterResponse.quorum:type_name -> kvorum.v1.QuorumView
-	26, // 10: kvorum.v1.TransferLeadershipResponse.header:type_name -> kvorum.v1.ResponseHeader
+	30, // 10: kvorum.v1.TransferLeadershipResponse.header:type_name -> kvorum.v1.ResponseHeader
 	2,  // 11: kvorum.v1.TransferLeadershipResponse.quorum:type_name -> kvorum.v1.QuorumView
-	25, // 12: kvorum.v1.ControllerNode.controller_endpoint:type_name -> kvorum.v1.Endpoint
-	26, // 13: kvorum.v1.DescribeClusterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	29, // 12: kvorum.v1.ControllerNode.controller_endpoint:type_name -> kvorum.v1.Endpoint
+	30, // 13: kvorum.v1.DescribeClusterResponse.header:type_name -> kvorum.v1.ResponseHeader
 	12, // 14: kvorum.v1.DescribeClusterResponse.controllers:type_name -> kvorum.v1.ControllerNode
-	25, // 15: kvorum.v1.ReplicaStatus.controller_endpoint:type_name -> kvorum.v1.Endpoint
+	29, // 15: kvorum.v1.ReplicaStatus.controller_endpoint:type_name -> kvorum.v1.Endpoint
 	0,  // 16: kvorum.v1.ReplicaStatus.disk:type_name -> kvorum.v1.DiskState
 	16, // 17: kvorum.v1.ReplicaStatus.address_problem:type_name -> kvorum.v1.AddressProblem
 	22, // 18: kvorum.v1.DataPlaneStatus.refused_brokers:type_name -> kvorum.v1.DataPlaneStatus.RefusedBroker
-	23, // 19: kvorum.v1.DataPlaneStatus.declined_partitions:type_name -> kvorum.v1.DataPlaneStatus.DeclinedPartitions
-	24, // 20: kvorum.v1.DataPlaneStatus.unserved_partitions:type_name -> kvorum.v1.DataPlaneStatus.UnservedPartition
-	26, // 21: kvorum.v1.DescribeQuorumResponse.header:type_name -> kvorum.v1.ResponseHeader
-	15, // 22: kvorum.v1.DescribeQuorumResponse.voters:type_name -> kvorum.v1.ReplicaStatus
-	15, // 23: kvorum.v1.DescribeQuorumResponse.observers:type_name -> kvorum.v1.ReplicaStatus
-	1,  // 24: kvorum.v1.DescribeQuorumResponse.committed_voters:type_name -> kvorum.v1.QuorumVoter
-	18, // 25: kvorum.v1.DescribeQuorumResponse.security:type_name -> kvorum.v1.NodeSecurity
-	17, // 26: kvorum.v1.DescribeQuorumResponse.data_plane:type_name -> kvorum.v1.DataPlaneStatus
-	19, // 27: kvorum.v1.DescribeQuorumResponse.generation_summary:type_name -> kvorum.v1.GenerationSummary
-	21, // 28: kvorum.v1.DescribeQuorumResponse.rivals:type_name -> kvorum.v1.Rival
-	27, // 29: kvorum.v1.DataPlaneStatus.UnservedPartition.state:type_name -> kvorum.v1.PartitionOwner.State
-	14, // 30: kvorum.v1.QuorumService.DescribeQuorum:input_type -> kvorum.v1.DescribeQuorumRequest
-	11, // 31: kvorum.v1.QuorumService.DescribeCluster:input_type -> kvorum.v1.DescribeClusterRequest
-	3,  // 32: kvorum.v1.QuorumService.AddVoter:input_type -> kvorum.v1.AddVoterRequest
-	5,  // 33: kvorum.v1.QuorumService.RemoveVoter:input_type -> kvorum.v1.RemoveVoterRequest
-	7,  // 34: kvorum.v1.QuorumService.UpdateVoter:input_type -> kvorum.v1.UpdateVoterRequest
-	9,  // 35: kvorum.v1.QuorumService.TransferLeadership:input_type -> kvorum.v1.TransferLeadershipRequest
-	20, // 36: kvorum.v1.QuorumService.DescribeQuorum:output_type -> kvorum.v1.DescribeQuorumResponse
-	13, // 37: kvorum.v1.QuorumService.DescribeCluster:output_type -> kvorum.v1.DescribeClusterResponse
-	4,  // 38: kvorum.v1.QuorumService.AddVoter:output_type -> kvorum.v1.AddVoterResponse
-	6,  // 39: kvorum.v1.QuorumService.RemoveVoter:output_type -> kvorum.v1.RemoveVoterResponse
-	8,  // 40: kvorum.v1.QuorumService.UpdateVoter:output_type -> kvorum.v1.UpdateVoterResponse
-	10, // 41: kvorum.v1.QuorumService.TransferLeadership:output_type -> kvorum.v1.TransferLeadershipResponse
-	36, // [36:42] is the sub-list for method output_type
-	30, // [30:36] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	23, // 19: kvorum.v1.DataPlaneStatus.filling_namespaces:type_name -> kvorum.v1.DataPlaneStatus.FillingNamespace
+	24, // 20: kvorum.v1.DataPlaneStatus.declined_partitions:type_name -> kvorum.v1.DataPlaneStatus.DeclinedPartitions
+	25, // 21: kvorum.v1.DataPlaneStatus.unserved_partitions:type_name -> kvorum.v1.DataPlaneStatus.UnservedPartition
+	26, // 22: kvorum.v1.DataPlaneStatus.services:type_name -> kvorum.v1.DataPlaneStatus.Service
+	30, // 23: kvorum.v1.DescribeQuorumResponse.header:type_name -> kvorum.v1.ResponseHeader
+	15, // 24: kvorum.v1.DescribeQuorumResponse.voters:type_name -> kvorum.v1.ReplicaStatus
+	15, // 25: kvorum.v1.DescribeQuorumResponse.observers:type_name -> kvorum.v1.ReplicaStatus
+	1,  // 26: kvorum.v1.DescribeQuorumResponse.committed_voters:type_name -> kvorum.v1.QuorumVoter
+	18, // 27: kvorum.v1.DescribeQuorumResponse.security:type_name -> kvorum.v1.NodeSecurity
+	17, // 28: kvorum.v1.DescribeQuorumResponse.data_plane:type_name -> kvorum.v1.DataPlaneStatus
+	19, // 29: kvorum.v1.DescribeQuorumResponse.generation_summary:type_name -> kvorum.v1.GenerationSummary
+	21, // 30: kvorum.v1.DescribeQuorumResponse.rivals:type_name -> kvorum.v1.Rival
+	31, // 31: kvorum.v1.DataPlaneStatus.UnservedPartition.state:type_name -> kvorum.v1.PartitionOwner.State
+	27, // 32: kvorum.v1.DataPlaneStatus.Service.unassigned:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	27, // 33: kvorum.v1.DataPlaneStatus.Service.parked_by_controller:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	27, // 34: kvorum.v1.DataPlaneStatus.Service.parked_by_operator:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	28, // 35: kvorum.v1.DataPlaneStatus.Service.moves:type_name -> kvorum.v1.DataPlaneStatus.Service.Moves
+	14, // 36: kvorum.v1.QuorumService.DescribeQuorum:input_type -> kvorum.v1.DescribeQuorumRequest
+	11, // 37: kvorum.v1.QuorumService.DescribeCluster:input_type -> kvorum.v1.DescribeClusterRequest
+	3,  // 38: kvorum.v1.QuorumService.AddVoter:input_type -> kvorum.v1.AddVoterRequest
+	5,  // 39: kvorum.v1.QuorumService.RemoveVoter:input_type -> kvorum.v1.RemoveVoterRequest
+	7,  // 40: kvorum.v1.QuorumService.UpdateVoter:input_type -> kvorum.v1.UpdateVoterRequest
+	9,  // 41: kvorum.v1.QuorumService.TransferLeadership:input_type -> kvorum.v1.TransferLeadershipRequest
+	20, // 42: kvorum.v1.QuorumService.DescribeQuorum:output_type -> kvorum.v1.DescribeQuorumResponse
+	13, // 43: kvorum.v1.QuorumService.DescribeCluster:output_type -> kvorum.v1.DescribeClusterResponse
+	4,  // 44: kvorum.v1.QuorumService.AddVoter:output_type -> kvorum.v1.AddVoterResponse
+	6,  // 45: kvorum.v1.QuorumService.RemoveVoter:output_type -> kvorum.v1.RemoveVoterResponse
+	8,  // 46: kvorum.v1.QuorumService.UpdateVoter:output_type -> kvorum.v1.UpdateVoterResponse
+	10, // 47: kvorum.v1.QuorumService.TransferLeadership:output_type -> kvorum.v1.TransferLeadershipResponse
+	42, // [42:48] is the sub-list for method output_type
+	36, // [36:42] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_quorum_proto_init() }
@@ -2293,13 +2662,14 @@ func file_kvorum_v1_quorum_proto_init() {
 	file_kvorum_v1_common_proto_init()
 	file_kvorum_v1_quorum_proto_msgTypes[18].OneofWrappers = []any{}
 	file_kvorum_v1_quorum_proto_msgTypes[19].OneofWrappers = []any{}
+	file_kvorum_v1_quorum_proto_msgTypes[22].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_quorum_proto_rawDesc), len(file_kvorum_v1_quorum_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   24,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

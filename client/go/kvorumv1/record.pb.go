@@ -548,6 +548,58 @@ func (PartitionChangeRecord_Field) EnumDescriptor() ([]byte, []int) {
 	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{10, 0}
 }
 
+type EntryLimitsRecord_Scope int32
+
+const (
+	EntryLimitsRecord_SCOPE_UNSPECIFIED    EntryLimitsRecord_Scope = 0
+	EntryLimitsRecord_SCOPE_STORE          EntryLimitsRecord_Scope = 1 // all namespaces together
+	EntryLimitsRecord_SCOPE_EACH_NAMESPACE EntryLimitsRecord_Scope = 2 // the default for namespaces
+	EntryLimitsRecord_SCOPE_NAMESPACE      EntryLimitsRecord_Scope = 3 // the named one
+)
+
+// Enum value maps for EntryLimitsRecord_Scope.
+var (
+	EntryLimitsRecord_Scope_name = map[int32]string{
+		0: "SCOPE_UNSPECIFIED",
+		1: "SCOPE_STORE",
+		2: "SCOPE_EACH_NAMESPACE",
+		3: "SCOPE_NAMESPACE",
+	}
+	EntryLimitsRecord_Scope_value = map[string]int32{
+		"SCOPE_UNSPECIFIED":    0,
+		"SCOPE_STORE":          1,
+		"SCOPE_EACH_NAMESPACE": 2,
+		"SCOPE_NAMESPACE":      3,
+	}
+)
+
+func (x EntryLimitsRecord_Scope) Enum() *EntryLimitsRecord_Scope {
+	p := new(EntryLimitsRecord_Scope)
+	*p = x
+	return p
+}
+
+func (x EntryLimitsRecord_Scope) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (EntryLimitsRecord_Scope) Descriptor() protoreflect.EnumDescriptor {
+	return file_kvorum_v1_record_proto_enumTypes[9].Descriptor()
+}
+
+func (EntryLimitsRecord_Scope) Type() protoreflect.EnumType {
+	return &file_kvorum_v1_record_proto_enumTypes[9]
+}
+
+func (x EntryLimitsRecord_Scope) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use EntryLimitsRecord_Scope.Descriptor instead.
+func (EntryLimitsRecord_Scope) EnumDescriptor() ([]byte, []int) {
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{14, 0}
+}
+
 type BalanceOutcome_Result int32
 
 const (
@@ -587,11 +639,11 @@ func (x BalanceOutcome_Result) String() string {
 }
 
 func (BalanceOutcome_Result) Descriptor() protoreflect.EnumDescriptor {
-	return file_kvorum_v1_record_proto_enumTypes[9].Descriptor()
+	return file_kvorum_v1_record_proto_enumTypes[10].Descriptor()
 }
 
 func (BalanceOutcome_Result) Type() protoreflect.EnumType {
-	return &file_kvorum_v1_record_proto_enumTypes[9]
+	return &file_kvorum_v1_record_proto_enumTypes[10]
 }
 
 func (x BalanceOutcome_Result) Number() protoreflect.EnumNumber {
@@ -600,7 +652,7 @@ func (x BalanceOutcome_Result) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use BalanceOutcome_Result.Descriptor instead.
 func (BalanceOutcome_Result) EnumDescriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{46, 0}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{48, 0}
 }
 
 // The record format of the log, of fetches and of broker streams, which all use the same bytes.
@@ -650,6 +702,8 @@ type MetadataRecord struct {
 	//	*MetadataRecord_RemoveLease
 	//	*MetadataRecord_Claims
 	//	*MetadataRecord_ClaimGeneration
+	//	*MetadataRecord_ExpiryClock
+	//	*MetadataRecord_EntryLimits
 	Record        isMetadataRecord_Record `protobuf_oneof:"record"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1043,6 +1097,24 @@ func (x *MetadataRecord) GetClaimGeneration() *ClaimGenerationRecord {
 	return nil
 }
 
+func (x *MetadataRecord) GetExpiryClock() *ExpiryClockRecord {
+	if x != nil {
+		if x, ok := x.Record.(*MetadataRecord_ExpiryClock); ok {
+			return x.ExpiryClock
+		}
+	}
+	return nil
+}
+
+func (x *MetadataRecord) GetEntryLimits() *EntryLimitsRecord {
+	if x != nil {
+		if x, ok := x.Record.(*MetadataRecord_EntryLimits); ok {
+			return x.EntryLimits
+		}
+	}
+	return nil
+}
+
 type isMetadataRecord_Record interface {
 	isMetadataRecord_Record()
 }
@@ -1204,6 +1276,14 @@ type MetadataRecord_ClaimGeneration struct {
 	ClaimGeneration *ClaimGenerationRecord `protobuf:"bytes,78,opt,name=claim_generation,json=claimGeneration,proto3,oneof"`
 }
 
+type MetadataRecord_ExpiryClock struct {
+	ExpiryClock *ExpiryClockRecord `protobuf:"bytes,79,opt,name=expiry_clock,json=expiryClock,proto3,oneof"`
+}
+
+type MetadataRecord_EntryLimits struct {
+	EntryLimits *EntryLimitsRecord `protobuf:"bytes,80,opt,name=entry_limits,json=entryLimits,proto3,oneof"`
+}
+
 func (*MetadataRecord_NoOp) isMetadataRecord_Record() {}
 
 func (*MetadataRecord_RegisterBroker) isMetadataRecord_Record() {}
@@ -1281,6 +1361,10 @@ func (*MetadataRecord_RemoveLease) isMetadataRecord_Record() {}
 func (*MetadataRecord_Claims) isMetadataRecord_Record() {}
 
 func (*MetadataRecord_ClaimGeneration) isMetadataRecord_Record() {}
+
+func (*MetadataRecord_ExpiryClock) isMetadataRecord_Record() {}
+
+func (*MetadataRecord_EntryLimits) isMetadataRecord_Record() {}
 
 // The payload of a data batch, which is one commit. `records` has the same field number as in
 // Commit and SnapshotChunk, so its bytes are streamed unchanged after a header. Private records
@@ -2194,10 +2278,16 @@ type EntryRecord struct {
 	// If set, the entry is deleted by a separate record when the owner's session ends.
 	Owner *EntryOwner `protobuf:"bytes,5,opt,name=owner,proto3" json:"owner,omitempty"`
 	// A reader can ignore the next two fields, because they are not part of the content digest.
-	SessionId     string `protobuf:"bytes,6,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`     // like `owner`, for a client session; empty: none
-	LockNumber    int64  `protobuf:"varint,7,opt,name=lock_number,json=lockNumber,proto3" json:"lock_number,omitempty"` // not 0: the entry is a lock, which that session holds
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	SessionId  string `protobuf:"bytes,6,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`     // like `owner`, for a client session; empty: none
+	LockNumber int64  `protobuf:"varint,7,opt,name=lock_number,json=lockNumber,proto3" json:"lock_number,omitempty"` // not 0: the entry is a lock, which that session holds
+	// The remaining fields need level 10, and are not part of the content digest. See EntryStats.
+	CreatedVersion int64 `protobuf:"varint,8,opt,name=created_version,json=createdVersion,proto3" json:"created_version,omitempty"` // 0: equal to `version`
+	RewriteCount   int64 `protobuf:"varint,9,opt,name=rewrite_count,json=rewriteCount,proto3" json:"rewrite_count,omitempty"`       // the number of writes minus one
+	CreatedMs      int64 `protobuf:"varint,10,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
+	ModifiedMs     int64 `protobuf:"varint,11,opt,name=modified_ms,json=modifiedMs,proto3" json:"modified_ms,omitempty"`
+	ExpiresAt      int64 `protobuf:"varint,12,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"` // by the clock of ExpiryClockRecord; 0: never
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *EntryRecord) Reset() {
@@ -2279,6 +2369,41 @@ func (x *EntryRecord) GetLockNumber() int64 {
 	return 0
 }
 
+func (x *EntryRecord) GetCreatedVersion() int64 {
+	if x != nil {
+		return x.CreatedVersion
+	}
+	return 0
+}
+
+func (x *EntryRecord) GetRewriteCount() int64 {
+	if x != nil {
+		return x.RewriteCount
+	}
+	return 0
+}
+
+func (x *EntryRecord) GetCreatedMs() int64 {
+	if x != nil {
+		return x.CreatedMs
+	}
+	return 0
+}
+
+func (x *EntryRecord) GetModifiedMs() int64 {
+	if x != nil {
+		return x.ModifiedMs
+	}
+	return 0
+}
+
+func (x *EntryRecord) GetExpiresAt() int64 {
+	if x != nil {
+		return x.ExpiresAt
+	}
+	return 0
+}
+
 type RemoveEntryRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -2331,6 +2456,121 @@ func (x *RemoveEntryRecord) GetNamespace() string {
 	return ""
 }
 
+// Advances the clock by which entries expire. The leader adds one every second, measured by its
+// monotonic clock, while such entries exist.
+type ExpiryClockRecord struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Seconds       int64                  `protobuf:"varint,1,opt,name=seconds,proto3" json:"seconds,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExpiryClockRecord) Reset() {
+	*x = ExpiryClockRecord{}
+	mi := &file_kvorum_v1_record_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExpiryClockRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExpiryClockRecord) ProtoMessage() {}
+
+func (x *ExpiryClockRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_record_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExpiryClockRecord.ProtoReflect.Descriptor instead.
+func (*ExpiryClockRecord) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *ExpiryClockRecord) GetSeconds() int64 {
+	if x != nil {
+		return x.Seconds
+	}
+	return 0
+}
+
+// Replaces the limits of one scope. A limit of 0 is not set.
+type EntryLimitsRecord struct {
+	state         protoimpl.MessageState  `protogen:"open.v1"`
+	Scope         EntryLimitsRecord_Scope `protobuf:"varint,1,opt,name=scope,proto3,enum=kvorum.v1.EntryLimitsRecord_Scope" json:"scope,omitempty"`
+	Namespace     string                  `protobuf:"bytes,2,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	MaxEntryCount int64                   `protobuf:"varint,3,opt,name=max_entry_count,json=maxEntryCount,proto3" json:"max_entry_count,omitempty"`
+	MaxSizeBytes  int64                   `protobuf:"varint,4,opt,name=max_size_bytes,json=maxSizeBytes,proto3" json:"max_size_bytes,omitempty"` // of keys and values
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EntryLimitsRecord) Reset() {
+	*x = EntryLimitsRecord{}
+	mi := &file_kvorum_v1_record_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EntryLimitsRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EntryLimitsRecord) ProtoMessage() {}
+
+func (x *EntryLimitsRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_record_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EntryLimitsRecord.ProtoReflect.Descriptor instead.
+func (*EntryLimitsRecord) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *EntryLimitsRecord) GetScope() EntryLimitsRecord_Scope {
+	if x != nil {
+		return x.Scope
+	}
+	return EntryLimitsRecord_SCOPE_UNSPECIFIED
+}
+
+func (x *EntryLimitsRecord) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *EntryLimitsRecord) GetMaxEntryCount() int64 {
+	if x != nil {
+		return x.MaxEntryCount
+	}
+	return 0
+}
+
+func (x *EntryLimitsRecord) GetMaxSizeBytes() int64 {
+	if x != nil {
+		return x.MaxSizeBytes
+	}
+	return 0
+}
+
 // Sets one config of a resource. Unset configs fall back in the order topic, broker, cluster
 // default, static default.
 type ConfigRecord struct {
@@ -2348,7 +2588,7 @@ type ConfigRecord struct {
 
 func (x *ConfigRecord) Reset() {
 	*x = ConfigRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[13]
+	mi := &file_kvorum_v1_record_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2360,7 +2600,7 @@ func (x *ConfigRecord) String() string {
 func (*ConfigRecord) ProtoMessage() {}
 
 func (x *ConfigRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[13]
+	mi := &file_kvorum_v1_record_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2373,7 +2613,7 @@ func (x *ConfigRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfigRecord.ProtoReflect.Descriptor instead.
 func (*ConfigRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{13}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ConfigRecord) GetResourceType() ConfigResourceType {
@@ -2423,7 +2663,7 @@ type RemoveConfigRecord struct {
 
 func (x *RemoveConfigRecord) Reset() {
 	*x = RemoveConfigRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[14]
+	mi := &file_kvorum_v1_record_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2435,7 +2675,7 @@ func (x *RemoveConfigRecord) String() string {
 func (*RemoveConfigRecord) ProtoMessage() {}
 
 func (x *RemoveConfigRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[14]
+	mi := &file_kvorum_v1_record_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2448,7 +2688,7 @@ func (x *RemoveConfigRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveConfigRecord.ProtoReflect.Descriptor instead.
 func (*RemoveConfigRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{14}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RemoveConfigRecord) GetResourceType() ConfigResourceType {
@@ -2490,7 +2730,7 @@ type QuotaEntity struct {
 
 func (x *QuotaEntity) Reset() {
 	*x = QuotaEntity{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[15]
+	mi := &file_kvorum_v1_record_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2502,7 +2742,7 @@ func (x *QuotaEntity) String() string {
 func (*QuotaEntity) ProtoMessage() {}
 
 func (x *QuotaEntity) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[15]
+	mi := &file_kvorum_v1_record_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2515,7 +2755,7 @@ func (x *QuotaEntity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuotaEntity.ProtoReflect.Descriptor instead.
 func (*QuotaEntity) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{15}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *QuotaEntity) GetType() QuotaEntityType {
@@ -2544,7 +2784,7 @@ type ClientQuotaRecord struct {
 
 func (x *ClientQuotaRecord) Reset() {
 	*x = ClientQuotaRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[16]
+	mi := &file_kvorum_v1_record_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2556,7 +2796,7 @@ func (x *ClientQuotaRecord) String() string {
 func (*ClientQuotaRecord) ProtoMessage() {}
 
 func (x *ClientQuotaRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[16]
+	mi := &file_kvorum_v1_record_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2569,7 +2809,7 @@ func (x *ClientQuotaRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientQuotaRecord.ProtoReflect.Descriptor instead.
 func (*ClientQuotaRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{16}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ClientQuotaRecord) GetEntity() []*QuotaEntity {
@@ -2603,7 +2843,7 @@ type RemoveClientQuotaRecord struct {
 
 func (x *RemoveClientQuotaRecord) Reset() {
 	*x = RemoveClientQuotaRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[17]
+	mi := &file_kvorum_v1_record_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2615,7 +2855,7 @@ func (x *RemoveClientQuotaRecord) String() string {
 func (*RemoveClientQuotaRecord) ProtoMessage() {}
 
 func (x *RemoveClientQuotaRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[17]
+	mi := &file_kvorum_v1_record_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2628,7 +2868,7 @@ func (x *RemoveClientQuotaRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveClientQuotaRecord.ProtoReflect.Descriptor instead.
 func (*RemoveClientQuotaRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{17}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RemoveClientQuotaRecord) GetEntity() []*QuotaEntity {
@@ -2661,7 +2901,7 @@ type AclBinding struct {
 
 func (x *AclBinding) Reset() {
 	*x = AclBinding{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[18]
+	mi := &file_kvorum_v1_record_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2673,7 +2913,7 @@ func (x *AclBinding) String() string {
 func (*AclBinding) ProtoMessage() {}
 
 func (x *AclBinding) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[18]
+	mi := &file_kvorum_v1_record_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2686,7 +2926,7 @@ func (x *AclBinding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AclBinding.ProtoReflect.Descriptor instead.
 func (*AclBinding) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{18}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *AclBinding) GetResourceType() AclResourceType {
@@ -2748,7 +2988,7 @@ type AccessControlEntryRecord struct {
 
 func (x *AccessControlEntryRecord) Reset() {
 	*x = AccessControlEntryRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[19]
+	mi := &file_kvorum_v1_record_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2760,7 +3000,7 @@ func (x *AccessControlEntryRecord) String() string {
 func (*AccessControlEntryRecord) ProtoMessage() {}
 
 func (x *AccessControlEntryRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[19]
+	mi := &file_kvorum_v1_record_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2773,7 +3013,7 @@ func (x *AccessControlEntryRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessControlEntryRecord.ProtoReflect.Descriptor instead.
 func (*AccessControlEntryRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{19}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *AccessControlEntryRecord) GetId() []byte {
@@ -2801,7 +3041,7 @@ type RemoveAccessControlEntryRecord struct {
 
 func (x *RemoveAccessControlEntryRecord) Reset() {
 	*x = RemoveAccessControlEntryRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[20]
+	mi := &file_kvorum_v1_record_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2813,7 +3053,7 @@ func (x *RemoveAccessControlEntryRecord) String() string {
 func (*RemoveAccessControlEntryRecord) ProtoMessage() {}
 
 func (x *RemoveAccessControlEntryRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[20]
+	mi := &file_kvorum_v1_record_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2826,7 +3066,7 @@ func (x *RemoveAccessControlEntryRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAccessControlEntryRecord.ProtoReflect.Descriptor instead.
 func (*RemoveAccessControlEntryRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{20}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RemoveAccessControlEntryRecord) GetId() []byte {
@@ -2854,7 +3094,7 @@ type BlockRecord struct {
 
 func (x *BlockRecord) Reset() {
 	*x = BlockRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[21]
+	mi := &file_kvorum_v1_record_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2866,7 +3106,7 @@ func (x *BlockRecord) String() string {
 func (*BlockRecord) ProtoMessage() {}
 
 func (x *BlockRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[21]
+	mi := &file_kvorum_v1_record_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2879,7 +3119,7 @@ func (x *BlockRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockRecord.ProtoReflect.Descriptor instead.
 func (*BlockRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{21}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *BlockRecord) GetPrincipal() string {
@@ -2905,7 +3145,7 @@ type RemoveBlockRecord struct {
 
 func (x *RemoveBlockRecord) Reset() {
 	*x = RemoveBlockRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[22]
+	mi := &file_kvorum_v1_record_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2917,7 +3157,7 @@ func (x *RemoveBlockRecord) String() string {
 func (*RemoveBlockRecord) ProtoMessage() {}
 
 func (x *RemoveBlockRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[22]
+	mi := &file_kvorum_v1_record_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2930,7 +3170,7 @@ func (x *RemoveBlockRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveBlockRecord.ProtoReflect.Descriptor instead.
 func (*RemoveBlockRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{22}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RemoveBlockRecord) GetPrincipal() string {
@@ -2956,7 +3196,7 @@ type UserScramCredentialRecord struct {
 
 func (x *UserScramCredentialRecord) Reset() {
 	*x = UserScramCredentialRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[23]
+	mi := &file_kvorum_v1_record_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2968,7 +3208,7 @@ func (x *UserScramCredentialRecord) String() string {
 func (*UserScramCredentialRecord) ProtoMessage() {}
 
 func (x *UserScramCredentialRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[23]
+	mi := &file_kvorum_v1_record_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2981,7 +3221,7 @@ func (x *UserScramCredentialRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserScramCredentialRecord.ProtoReflect.Descriptor instead.
 func (*UserScramCredentialRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{23}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *UserScramCredentialRecord) GetUser() string {
@@ -3036,7 +3276,7 @@ type RemoveUserScramCredentialRecord struct {
 
 func (x *RemoveUserScramCredentialRecord) Reset() {
 	*x = RemoveUserScramCredentialRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[24]
+	mi := &file_kvorum_v1_record_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3048,7 +3288,7 @@ func (x *RemoveUserScramCredentialRecord) String() string {
 func (*RemoveUserScramCredentialRecord) ProtoMessage() {}
 
 func (x *RemoveUserScramCredentialRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[24]
+	mi := &file_kvorum_v1_record_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3061,7 +3301,7 @@ func (x *RemoveUserScramCredentialRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveUserScramCredentialRecord.ProtoReflect.Descriptor instead.
 func (*RemoveUserScramCredentialRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{24}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RemoveUserScramCredentialRecord) GetUser() string {
@@ -3090,7 +3330,7 @@ type FeatureLevelRecord struct {
 
 func (x *FeatureLevelRecord) Reset() {
 	*x = FeatureLevelRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[25]
+	mi := &file_kvorum_v1_record_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3102,7 +3342,7 @@ func (x *FeatureLevelRecord) String() string {
 func (*FeatureLevelRecord) ProtoMessage() {}
 
 func (x *FeatureLevelRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[25]
+	mi := &file_kvorum_v1_record_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3115,7 +3355,7 @@ func (x *FeatureLevelRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FeatureLevelRecord.ProtoReflect.Descriptor instead.
 func (*FeatureLevelRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{25}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *FeatureLevelRecord) GetName() string {
@@ -3144,7 +3384,7 @@ type ProducerIdsRecord struct {
 
 func (x *ProducerIdsRecord) Reset() {
 	*x = ProducerIdsRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[26]
+	mi := &file_kvorum_v1_record_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3156,7 +3396,7 @@ func (x *ProducerIdsRecord) String() string {
 func (*ProducerIdsRecord) ProtoMessage() {}
 
 func (x *ProducerIdsRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[26]
+	mi := &file_kvorum_v1_record_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3169,7 +3409,7 @@ func (x *ProducerIdsRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProducerIdsRecord.ProtoReflect.Descriptor instead.
 func (*ProducerIdsRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{26}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ProducerIdsRecord) GetBrokerId() int32 {
@@ -3213,7 +3453,7 @@ type CompletedRequestRecord struct {
 
 func (x *CompletedRequestRecord) Reset() {
 	*x = CompletedRequestRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[27]
+	mi := &file_kvorum_v1_record_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3225,7 +3465,7 @@ func (x *CompletedRequestRecord) String() string {
 func (*CompletedRequestRecord) ProtoMessage() {}
 
 func (x *CompletedRequestRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[27]
+	mi := &file_kvorum_v1_record_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3238,7 +3478,7 @@ func (x *CompletedRequestRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompletedRequestRecord.ProtoReflect.Descriptor instead.
 func (*CompletedRequestRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{27}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *CompletedRequestRecord) GetRequestId() []byte {
@@ -3308,7 +3548,7 @@ type ExpireRequestsRecord struct {
 
 func (x *ExpireRequestsRecord) Reset() {
 	*x = ExpireRequestsRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[28]
+	mi := &file_kvorum_v1_record_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3320,7 +3560,7 @@ func (x *ExpireRequestsRecord) String() string {
 func (*ExpireRequestsRecord) ProtoMessage() {}
 
 func (x *ExpireRequestsRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[28]
+	mi := &file_kvorum_v1_record_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3333,7 +3573,7 @@ func (x *ExpireRequestsRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireRequestsRecord.ProtoReflect.Descriptor instead.
 func (*ExpireRequestsRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{28}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ExpireRequestsRecord) GetBelowOffset() int64 {
@@ -3363,7 +3603,7 @@ type WriteReasonRecord struct {
 
 func (x *WriteReasonRecord) Reset() {
 	*x = WriteReasonRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[29]
+	mi := &file_kvorum_v1_record_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3375,7 +3615,7 @@ func (x *WriteReasonRecord) String() string {
 func (*WriteReasonRecord) ProtoMessage() {}
 
 func (x *WriteReasonRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[29]
+	mi := &file_kvorum_v1_record_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3388,7 +3628,7 @@ func (x *WriteReasonRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteReasonRecord.ProtoReflect.Descriptor instead.
 func (*WriteReasonRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{29}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *WriteReasonRecord) GetReason() string {
@@ -3430,7 +3670,7 @@ type SessionRecord struct {
 
 func (x *SessionRecord) Reset() {
 	*x = SessionRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[30]
+	mi := &file_kvorum_v1_record_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3442,7 +3682,7 @@ func (x *SessionRecord) String() string {
 func (*SessionRecord) ProtoMessage() {}
 
 func (x *SessionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[30]
+	mi := &file_kvorum_v1_record_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3455,7 +3695,7 @@ func (x *SessionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionRecord.ProtoReflect.Descriptor instead.
 func (*SessionRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{30}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SessionRecord) GetSessionId() string {
@@ -3524,7 +3764,7 @@ type RemoveSessionRecord struct {
 
 func (x *RemoveSessionRecord) Reset() {
 	*x = RemoveSessionRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[31]
+	mi := &file_kvorum_v1_record_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3536,7 +3776,7 @@ func (x *RemoveSessionRecord) String() string {
 func (*RemoveSessionRecord) ProtoMessage() {}
 
 func (x *RemoveSessionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[31]
+	mi := &file_kvorum_v1_record_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3549,7 +3789,7 @@ func (x *RemoveSessionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveSessionRecord.ProtoReflect.Descriptor instead.
 func (*RemoveSessionRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{31}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RemoveSessionRecord) GetSessionId() string {
@@ -3570,7 +3810,7 @@ type LockNumberRecord struct {
 
 func (x *LockNumberRecord) Reset() {
 	*x = LockNumberRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[32]
+	mi := &file_kvorum_v1_record_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3582,7 +3822,7 @@ func (x *LockNumberRecord) String() string {
 func (*LockNumberRecord) ProtoMessage() {}
 
 func (x *LockNumberRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[32]
+	mi := &file_kvorum_v1_record_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3595,7 +3835,7 @@ func (x *LockNumberRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockNumberRecord.ProtoReflect.Descriptor instead.
 func (*LockNumberRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{32}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *LockNumberRecord) GetLockNumber() int64 {
@@ -3630,7 +3870,7 @@ type LeaseRecord struct {
 
 func (x *LeaseRecord) Reset() {
 	*x = LeaseRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[33]
+	mi := &file_kvorum_v1_record_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3642,7 +3882,7 @@ func (x *LeaseRecord) String() string {
 func (*LeaseRecord) ProtoMessage() {}
 
 func (x *LeaseRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[33]
+	mi := &file_kvorum_v1_record_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3655,7 +3895,7 @@ func (x *LeaseRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseRecord.ProtoReflect.Descriptor instead.
 func (*LeaseRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{33}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *LeaseRecord) GetBrokerId() int32 {
@@ -3724,7 +3964,7 @@ type RemoveLeaseRecord struct {
 
 func (x *RemoveLeaseRecord) Reset() {
 	*x = RemoveLeaseRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[34]
+	mi := &file_kvorum_v1_record_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3736,7 +3976,7 @@ func (x *RemoveLeaseRecord) String() string {
 func (*RemoveLeaseRecord) ProtoMessage() {}
 
 func (x *RemoveLeaseRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[34]
+	mi := &file_kvorum_v1_record_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3749,7 +3989,7 @@ func (x *RemoveLeaseRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveLeaseRecord.ProtoReflect.Descriptor instead.
 func (*RemoveLeaseRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{34}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RemoveLeaseRecord) GetBrokerEpoch() int64 {
@@ -3771,7 +4011,7 @@ type ClaimsRecord struct {
 
 func (x *ClaimsRecord) Reset() {
 	*x = ClaimsRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[35]
+	mi := &file_kvorum_v1_record_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3783,7 +4023,7 @@ func (x *ClaimsRecord) String() string {
 func (*ClaimsRecord) ProtoMessage() {}
 
 func (x *ClaimsRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[35]
+	mi := &file_kvorum_v1_record_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3796,7 +4036,7 @@ func (x *ClaimsRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimsRecord.ProtoReflect.Descriptor instead.
 func (*ClaimsRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{35}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ClaimsRecord) GetBrokerEpoch() int64 {
@@ -3831,7 +4071,7 @@ type ClaimGenerationRecord struct {
 
 func (x *ClaimGenerationRecord) Reset() {
 	*x = ClaimGenerationRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[36]
+	mi := &file_kvorum_v1_record_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3843,7 +4083,7 @@ func (x *ClaimGenerationRecord) String() string {
 func (*ClaimGenerationRecord) ProtoMessage() {}
 
 func (x *ClaimGenerationRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[36]
+	mi := &file_kvorum_v1_record_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3856,7 +4096,7 @@ func (x *ClaimGenerationRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimGenerationRecord.ProtoReflect.Descriptor instead.
 func (*ClaimGenerationRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{36}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ClaimGenerationRecord) GetGeneration() uint64 {
@@ -3896,7 +4136,7 @@ type KafkaClusterRecord struct {
 
 func (x *KafkaClusterRecord) Reset() {
 	*x = KafkaClusterRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[37]
+	mi := &file_kvorum_v1_record_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3908,7 +4148,7 @@ func (x *KafkaClusterRecord) String() string {
 func (*KafkaClusterRecord) ProtoMessage() {}
 
 func (x *KafkaClusterRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[37]
+	mi := &file_kvorum_v1_record_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3921,7 +4161,7 @@ func (x *KafkaClusterRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KafkaClusterRecord.ProtoReflect.Descriptor instead.
 func (*KafkaClusterRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{37}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *KafkaClusterRecord) GetGeneration() uint64 {
@@ -4001,7 +4241,7 @@ type KafkaHistoryRecord struct {
 
 func (x *KafkaHistoryRecord) Reset() {
 	*x = KafkaHistoryRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[38]
+	mi := &file_kvorum_v1_record_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4013,7 +4253,7 @@ func (x *KafkaHistoryRecord) String() string {
 func (*KafkaHistoryRecord) ProtoMessage() {}
 
 func (x *KafkaHistoryRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[38]
+	mi := &file_kvorum_v1_record_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4026,7 +4266,7 @@ func (x *KafkaHistoryRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KafkaHistoryRecord.ProtoReflect.Descriptor instead.
 func (*KafkaHistoryRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{38}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *KafkaHistoryRecord) GetEpochs() []*EpochSpan {
@@ -4063,7 +4303,7 @@ type KafkaVoter struct {
 
 func (x *KafkaVoter) Reset() {
 	*x = KafkaVoter{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[39]
+	mi := &file_kvorum_v1_record_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4075,7 +4315,7 @@ func (x *KafkaVoter) String() string {
 func (*KafkaVoter) ProtoMessage() {}
 
 func (x *KafkaVoter) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[39]
+	mi := &file_kvorum_v1_record_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4088,7 +4328,7 @@ func (x *KafkaVoter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KafkaVoter.ProtoReflect.Descriptor instead.
 func (*KafkaVoter) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{39}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *KafkaVoter) GetNodeId() int32 {
@@ -4131,7 +4371,7 @@ type KafkaQuorumRecord struct {
 
 func (x *KafkaQuorumRecord) Reset() {
 	*x = KafkaQuorumRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[40]
+	mi := &file_kvorum_v1_record_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4143,7 +4383,7 @@ func (x *KafkaQuorumRecord) String() string {
 func (*KafkaQuorumRecord) ProtoMessage() {}
 
 func (x *KafkaQuorumRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[40]
+	mi := &file_kvorum_v1_record_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4156,7 +4396,7 @@ func (x *KafkaQuorumRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KafkaQuorumRecord.ProtoReflect.Descriptor instead.
 func (*KafkaQuorumRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{40}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *KafkaQuorumRecord) GetListenerName() string {
@@ -4195,7 +4435,7 @@ type TopicPolicyRecord struct {
 
 func (x *TopicPolicyRecord) Reset() {
 	*x = TopicPolicyRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[41]
+	mi := &file_kvorum_v1_record_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4207,7 +4447,7 @@ func (x *TopicPolicyRecord) String() string {
 func (*TopicPolicyRecord) ProtoMessage() {}
 
 func (x *TopicPolicyRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[41]
+	mi := &file_kvorum_v1_record_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4220,7 +4460,7 @@ func (x *TopicPolicyRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopicPolicyRecord.ProtoReflect.Descriptor instead.
 func (*TopicPolicyRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{41}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *TopicPolicyRecord) GetName() string {
@@ -4316,7 +4556,7 @@ type RemoveTopicPolicyRecord struct {
 
 func (x *RemoveTopicPolicyRecord) Reset() {
 	*x = RemoveTopicPolicyRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[42]
+	mi := &file_kvorum_v1_record_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4328,7 +4568,7 @@ func (x *RemoveTopicPolicyRecord) String() string {
 func (*RemoveTopicPolicyRecord) ProtoMessage() {}
 
 func (x *RemoveTopicPolicyRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[42]
+	mi := &file_kvorum_v1_record_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4341,7 +4581,7 @@ func (x *RemoveTopicPolicyRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveTopicPolicyRecord.ProtoReflect.Descriptor instead.
 func (*RemoveTopicPolicyRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{42}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *RemoveTopicPolicyRecord) GetName() string {
@@ -4362,7 +4602,7 @@ type StalledBrokersRecord struct {
 
 func (x *StalledBrokersRecord) Reset() {
 	*x = StalledBrokersRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[43]
+	mi := &file_kvorum_v1_record_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4374,7 +4614,7 @@ func (x *StalledBrokersRecord) String() string {
 func (*StalledBrokersRecord) ProtoMessage() {}
 
 func (x *StalledBrokersRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[43]
+	mi := &file_kvorum_v1_record_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4387,7 +4627,7 @@ func (x *StalledBrokersRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StalledBrokersRecord.ProtoReflect.Descriptor instead.
 func (*StalledBrokersRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{43}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *StalledBrokersRecord) GetBrokers() []*StalledBrokersRecord_StalledBroker {
@@ -4410,7 +4650,7 @@ type BalanceConsent struct {
 
 func (x *BalanceConsent) Reset() {
 	*x = BalanceConsent{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[44]
+	mi := &file_kvorum_v1_record_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4422,7 +4662,7 @@ func (x *BalanceConsent) String() string {
 func (*BalanceConsent) ProtoMessage() {}
 
 func (x *BalanceConsent) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[44]
+	mi := &file_kvorum_v1_record_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4435,7 +4675,7 @@ func (x *BalanceConsent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceConsent.ProtoReflect.Descriptor instead.
 func (*BalanceConsent) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{44}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *BalanceConsent) GetByCount() bool {
@@ -4466,7 +4706,7 @@ type BalanceSettings struct {
 
 func (x *BalanceSettings) Reset() {
 	*x = BalanceSettings{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[45]
+	mi := &file_kvorum_v1_record_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4478,7 +4718,7 @@ func (x *BalanceSettings) String() string {
 func (*BalanceSettings) ProtoMessage() {}
 
 func (x *BalanceSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[45]
+	mi := &file_kvorum_v1_record_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4491,7 +4731,7 @@ func (x *BalanceSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceSettings.ProtoReflect.Descriptor instead.
 func (*BalanceSettings) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{45}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *BalanceSettings) GetRateBytesPerSecond() int64 {
@@ -4541,7 +4781,7 @@ type BalanceOutcome struct {
 
 func (x *BalanceOutcome) Reset() {
 	*x = BalanceOutcome{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[46]
+	mi := &file_kvorum_v1_record_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4553,7 +4793,7 @@ func (x *BalanceOutcome) String() string {
 func (*BalanceOutcome) ProtoMessage() {}
 
 func (x *BalanceOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[46]
+	mi := &file_kvorum_v1_record_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4566,7 +4806,7 @@ func (x *BalanceOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceOutcome.ProtoReflect.Descriptor instead.
 func (*BalanceOutcome) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{46}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *BalanceOutcome) GetResult() BalanceOutcome_Result {
@@ -4612,7 +4852,7 @@ type BalanceRecord struct {
 
 func (x *BalanceRecord) Reset() {
 	*x = BalanceRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[47]
+	mi := &file_kvorum_v1_record_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4624,7 +4864,7 @@ func (x *BalanceRecord) String() string {
 func (*BalanceRecord) ProtoMessage() {}
 
 func (x *BalanceRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[47]
+	mi := &file_kvorum_v1_record_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4637,7 +4877,7 @@ func (x *BalanceRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceRecord.ProtoReflect.Descriptor instead.
 func (*BalanceRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{47}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *BalanceRecord) GetGeneration() uint64 {
@@ -4730,7 +4970,7 @@ type ExpireRequestsRecord_Eviction struct {
 
 func (x *ExpireRequestsRecord_Eviction) Reset() {
 	*x = ExpireRequestsRecord_Eviction{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[48]
+	mi := &file_kvorum_v1_record_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4742,7 +4982,7 @@ func (x *ExpireRequestsRecord_Eviction) String() string {
 func (*ExpireRequestsRecord_Eviction) ProtoMessage() {}
 
 func (x *ExpireRequestsRecord_Eviction) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[48]
+	mi := &file_kvorum_v1_record_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4755,7 +4995,7 @@ func (x *ExpireRequestsRecord_Eviction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireRequestsRecord_Eviction.ProtoReflect.Descriptor instead.
 func (*ExpireRequestsRecord_Eviction) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{28, 0}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{30, 0}
 }
 
 func (x *ExpireRequestsRecord_Eviction) GetHolder() uint64 {
@@ -4791,7 +5031,7 @@ type ClaimsRecord_Grants struct {
 
 func (x *ClaimsRecord_Grants) Reset() {
 	*x = ClaimsRecord_Grants{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[49]
+	mi := &file_kvorum_v1_record_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4803,7 +5043,7 @@ func (x *ClaimsRecord_Grants) String() string {
 func (*ClaimsRecord_Grants) ProtoMessage() {}
 
 func (x *ClaimsRecord_Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[49]
+	mi := &file_kvorum_v1_record_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4816,7 +5056,7 @@ func (x *ClaimsRecord_Grants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimsRecord_Grants.ProtoReflect.Descriptor instead.
 func (*ClaimsRecord_Grants) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{35, 0}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{37, 0}
 }
 
 func (x *ClaimsRecord_Grants) GetTopicName() string {
@@ -4860,7 +5100,7 @@ type KafkaHistoryRecord_Refusal struct {
 
 func (x *KafkaHistoryRecord_Refusal) Reset() {
 	*x = KafkaHistoryRecord_Refusal{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[50]
+	mi := &file_kvorum_v1_record_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4872,7 +5112,7 @@ func (x *KafkaHistoryRecord_Refusal) String() string {
 func (*KafkaHistoryRecord_Refusal) ProtoMessage() {}
 
 func (x *KafkaHistoryRecord_Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[50]
+	mi := &file_kvorum_v1_record_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4885,7 +5125,7 @@ func (x *KafkaHistoryRecord_Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KafkaHistoryRecord_Refusal.ProtoReflect.Descriptor instead.
 func (*KafkaHistoryRecord_Refusal) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{38, 0}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{40, 0}
 }
 
 func (x *KafkaHistoryRecord_Refusal) GetBrokerId() int32 {
@@ -4929,7 +5169,7 @@ type TopicPolicyRecord_ConfigRule struct {
 
 func (x *TopicPolicyRecord_ConfigRule) Reset() {
 	*x = TopicPolicyRecord_ConfigRule{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[51]
+	mi := &file_kvorum_v1_record_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4941,7 +5181,7 @@ func (x *TopicPolicyRecord_ConfigRule) String() string {
 func (*TopicPolicyRecord_ConfigRule) ProtoMessage() {}
 
 func (x *TopicPolicyRecord_ConfigRule) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[51]
+	mi := &file_kvorum_v1_record_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4954,7 +5194,7 @@ func (x *TopicPolicyRecord_ConfigRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopicPolicyRecord_ConfigRule.ProtoReflect.Descriptor instead.
 func (*TopicPolicyRecord_ConfigRule) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{41, 0}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{43, 0}
 }
 
 func (x *TopicPolicyRecord_ConfigRule) GetName() string {
@@ -4995,7 +5235,7 @@ type StalledBrokersRecord_StalledBroker struct {
 
 func (x *StalledBrokersRecord_StalledBroker) Reset() {
 	*x = StalledBrokersRecord_StalledBroker{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[52]
+	mi := &file_kvorum_v1_record_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5007,7 +5247,7 @@ func (x *StalledBrokersRecord_StalledBroker) String() string {
 func (*StalledBrokersRecord_StalledBroker) ProtoMessage() {}
 
 func (x *StalledBrokersRecord_StalledBroker) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[52]
+	mi := &file_kvorum_v1_record_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5020,7 +5260,7 @@ func (x *StalledBrokersRecord_StalledBroker) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use StalledBrokersRecord_StalledBroker.ProtoReflect.Descriptor instead.
 func (*StalledBrokersRecord_StalledBroker) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{43, 0}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{45, 0}
 }
 
 func (x *StalledBrokersRecord_StalledBroker) GetBrokerId() int32 {
@@ -5046,7 +5286,7 @@ type BalanceSettings_Topics struct {
 
 func (x *BalanceSettings_Topics) Reset() {
 	*x = BalanceSettings_Topics{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[53]
+	mi := &file_kvorum_v1_record_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5058,7 +5298,7 @@ func (x *BalanceSettings_Topics) String() string {
 func (*BalanceSettings_Topics) ProtoMessage() {}
 
 func (x *BalanceSettings_Topics) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[53]
+	mi := &file_kvorum_v1_record_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5071,7 +5311,7 @@ func (x *BalanceSettings_Topics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceSettings_Topics.ProtoReflect.Descriptor instead.
 func (*BalanceSettings_Topics) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{45, 0}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{47, 0}
 }
 
 func (x *BalanceSettings_Topics) GetPatterns() []string {
@@ -5091,7 +5331,7 @@ type BalanceRecord_Removal struct {
 
 func (x *BalanceRecord_Removal) Reset() {
 	*x = BalanceRecord_Removal{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[54]
+	mi := &file_kvorum_v1_record_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5103,7 +5343,7 @@ func (x *BalanceRecord_Removal) String() string {
 func (*BalanceRecord_Removal) ProtoMessage() {}
 
 func (x *BalanceRecord_Removal) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[54]
+	mi := &file_kvorum_v1_record_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5116,7 +5356,7 @@ func (x *BalanceRecord_Removal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceRecord_Removal.ProtoReflect.Descriptor instead.
 func (*BalanceRecord_Removal) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{47, 0}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{49, 0}
 }
 
 func (x *BalanceRecord_Removal) GetBrokerId() int32 {
@@ -5144,7 +5384,7 @@ type BalanceRecord_Factor struct {
 
 func (x *BalanceRecord_Factor) Reset() {
 	*x = BalanceRecord_Factor{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[55]
+	mi := &file_kvorum_v1_record_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5156,7 +5396,7 @@ func (x *BalanceRecord_Factor) String() string {
 func (*BalanceRecord_Factor) ProtoMessage() {}
 
 func (x *BalanceRecord_Factor) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[55]
+	mi := &file_kvorum_v1_record_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5169,7 +5409,7 @@ func (x *BalanceRecord_Factor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceRecord_Factor.ProtoReflect.Descriptor instead.
 func (*BalanceRecord_Factor) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{47, 1}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{49, 1}
 }
 
 func (x *BalanceRecord_Factor) GetTopicId() []byte {
@@ -5217,7 +5457,7 @@ type BalanceRecord_Move struct {
 
 func (x *BalanceRecord_Move) Reset() {
 	*x = BalanceRecord_Move{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[56]
+	mi := &file_kvorum_v1_record_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5229,7 +5469,7 @@ func (x *BalanceRecord_Move) String() string {
 func (*BalanceRecord_Move) ProtoMessage() {}
 
 func (x *BalanceRecord_Move) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[56]
+	mi := &file_kvorum_v1_record_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5242,7 +5482,7 @@ func (x *BalanceRecord_Move) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceRecord_Move.ProtoReflect.Descriptor instead.
 func (*BalanceRecord_Move) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{47, 2}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{49, 2}
 }
 
 func (x *BalanceRecord_Move) GetTopicId() []byte {
@@ -5333,7 +5573,7 @@ var File_kvorum_v1_record_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\n" +
-	"\x16kvorum/v1/record.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/common.proto\"\xdf\x15\n" +
+	"\x16kvorum/v1/record.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/common.proto\"\xe5\x16\n" +
 	"\x0eMetadataRecord\x12,\n" +
 	"\x05no_op\x18\x01 \x01(\v2\x15.kvorum.v1.NoOpRecordH\x00R\x04noOp\x12J\n" +
 	"\x0fregister_broker\x18\x02 \x01(\v2\x1f.kvorum.v1.RegisterBrokerRecordH\x00R\x0eregisterBroker\x12P\n" +
@@ -5375,7 +5615,9 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\x05lease\x18K \x01(\v2\x16.kvorum.v1.LeaseRecordH\x00R\x05lease\x12A\n" +
 	"\fremove_lease\x18L \x01(\v2\x1c.kvorum.v1.RemoveLeaseRecordH\x00R\vremoveLease\x121\n" +
 	"\x06claims\x18M \x01(\v2\x17.kvorum.v1.ClaimsRecordH\x00R\x06claims\x12M\n" +
-	"\x10claim_generation\x18N \x01(\v2 .kvorum.v1.ClaimGenerationRecordH\x00R\x0fclaimGenerationB\b\n" +
+	"\x10claim_generation\x18N \x01(\v2 .kvorum.v1.ClaimGenerationRecordH\x00R\x0fclaimGeneration\x12A\n" +
+	"\fexpiry_clock\x18O \x01(\v2\x1c.kvorum.v1.ExpiryClockRecordH\x00R\vexpiryClock\x12A\n" +
+	"\fentry_limits\x18P \x01(\v2\x1c.kvorum.v1.EntryLimitsRecordH\x00R\ventryLimitsB\b\n" +
 	"\x06record\"\x8d\x01\n" +
 	"\x12RecordBatchPayload\x123\n" +
 	"\arecords\x18\x0f \x03(\v2\x19.kvorum.v1.MetadataRecordR\arecords\x12B\n" +
@@ -5463,7 +5705,7 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\x17FIELD_REMOVING_REPLICAS\x10\x04\x12\x1f\n" +
 	"\x1bFIELD_LEADER_RECOVERY_STATE\x10\b\x12\"\n" +
 	"\x1eFIELD_ELIGIBLE_LEADER_REPLICAS\x10\x10\x12\x18\n" +
-	"\x14FIELD_LAST_KNOWN_ELR\x10 \"\xda\x01\n" +
+	"\x14FIELD_LAST_KNOWN_ELR\x10 \"\x87\x03\n" +
 	"\vEntryRecord\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +
@@ -5473,10 +5715,31 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\n" +
 	"session_id\x18\x06 \x01(\tR\tsessionId\x12\x1f\n" +
 	"\vlock_number\x18\a \x01(\x03R\n" +
-	"lockNumber\"C\n" +
+	"lockNumber\x12'\n" +
+	"\x0fcreated_version\x18\b \x01(\x03R\x0ecreatedVersion\x12#\n" +
+	"\rrewrite_count\x18\t \x01(\x03R\frewriteCount\x12\x1d\n" +
+	"\n" +
+	"created_ms\x18\n" +
+	" \x01(\x03R\tcreatedMs\x12\x1f\n" +
+	"\vmodified_ms\x18\v \x01(\x03R\n" +
+	"modifiedMs\x12\x1d\n" +
+	"\n" +
+	"expires_at\x18\f \x01(\x03R\texpiresAt\"C\n" +
 	"\x11RemoveEntryRecord\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n" +
-	"\tnamespace\x18\x02 \x01(\tR\tnamespace\"\xc9\x01\n" +
+	"\tnamespace\x18\x02 \x01(\tR\tnamespace\"-\n" +
+	"\x11ExpiryClockRecord\x12\x18\n" +
+	"\aseconds\x18\x01 \x01(\x03R\aseconds\"\x99\x02\n" +
+	"\x11EntryLimitsRecord\x128\n" +
+	"\x05scope\x18\x01 \x01(\x0e2\".kvorum.v1.EntryLimitsRecord.ScopeR\x05scope\x12\x1c\n" +
+	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12&\n" +
+	"\x0fmax_entry_count\x18\x03 \x01(\x03R\rmaxEntryCount\x12$\n" +
+	"\x0emax_size_bytes\x18\x04 \x01(\x03R\fmaxSizeBytes\"^\n" +
+	"\x05Scope\x12\x15\n" +
+	"\x11SCOPE_UNSPECIFIED\x10\x00\x12\x0f\n" +
+	"\vSCOPE_STORE\x10\x01\x12\x18\n" +
+	"\x14SCOPE_EACH_NAMESPACE\x10\x02\x12\x13\n" +
+	"\x0fSCOPE_NAMESPACE\x10\x03\"\xc9\x01\n" +
 	"\fConfigRecord\x12B\n" +
 	"\rresource_type\x18\x01 \x01(\x0e2\x1d.kvorum.v1.ConfigResourceTypeR\fresourceType\x12#\n" +
 	"\rresource_name\x18\x02 \x01(\tR\fresourceName\x12\x12\n" +
@@ -5810,8 +6073,8 @@ func file_kvorum_v1_record_proto_rawDescGZIP() []byte {
 	return file_kvorum_v1_record_proto_rawDescData
 }
 
-var file_kvorum_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-var file_kvorum_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
+var file_kvorum_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
+var file_kvorum_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 59)
 var file_kvorum_v1_record_proto_goTypes = []any{
 	(LeaderRecoveryState)(0),                   // 0: kvorum.v1.LeaderRecoveryState
 	(ConfigResourceType)(0),                    // 1: kvorum.v1.ConfigResourceType
@@ -5822,153 +6085,159 @@ var file_kvorum_v1_record_proto_goTypes = []any{
 	(AclPermission)(0),                         // 6: kvorum.v1.AclPermission
 	(ScramMechanism)(0),                        // 7: kvorum.v1.ScramMechanism
 	(PartitionChangeRecord_Field)(0),           // 8: kvorum.v1.PartitionChangeRecord.Field
-	(BalanceOutcome_Result)(0),                 // 9: kvorum.v1.BalanceOutcome.Result
-	(*MetadataRecord)(nil),                     // 10: kvorum.v1.MetadataRecord
-	(*RecordBatchPayload)(nil),                 // 11: kvorum.v1.RecordBatchPayload
-	(*NoOpRecord)(nil),                         // 12: kvorum.v1.NoOpRecord
-	(*LogDirList)(nil),                         // 13: kvorum.v1.LogDirList
-	(*RegisterBrokerRecord)(nil),               // 14: kvorum.v1.RegisterBrokerRecord
-	(*UnregisterBrokerRecord)(nil),             // 15: kvorum.v1.UnregisterBrokerRecord
-	(*BrokerRegistrationChangeRecord)(nil),     // 16: kvorum.v1.BrokerRegistrationChangeRecord
-	(*TopicRecord)(nil),                        // 17: kvorum.v1.TopicRecord
-	(*RemoveTopicRecord)(nil),                  // 18: kvorum.v1.RemoveTopicRecord
-	(*PartitionRecord)(nil),                    // 19: kvorum.v1.PartitionRecord
-	(*PartitionChangeRecord)(nil),              // 20: kvorum.v1.PartitionChangeRecord
-	(*EntryRecord)(nil),                        // 21: kvorum.v1.EntryRecord
-	(*RemoveEntryRecord)(nil),                  // 22: kvorum.v1.RemoveEntryRecord
-	(*ConfigRecord)(nil),                       // 23: kvorum.v1.ConfigRecord
-	(*RemoveConfigRecord)(nil),                 // 24: kvorum.v1.RemoveConfigRecord
-	(*QuotaEntity)(nil),                        // 25: kvorum.v1.QuotaEntity
-	(*ClientQuotaRecord)(nil),                  // 26: kvorum.v1.ClientQuotaRecord
-	(*RemoveClientQuotaRecord)(nil),            // 27: kvorum.v1.RemoveClientQuotaRecord
-	(*AclBinding)(nil),                         // 28: kvorum.v1.AclBinding
-	(*AccessControlEntryRecord)(nil),           // 29: kvorum.v1.AccessControlEntryRecord
-	(*RemoveAccessControlEntryRecord)(nil),     // 30: kvorum.v1.RemoveAccessControlEntryRecord
-	(*BlockRecord)(nil),                        // 31: kvorum.v1.BlockRecord
-	(*RemoveBlockRecord)(nil),                  // 32: kvorum.v1.RemoveBlockRecord
-	(*UserScramCredentialRecord)(nil),          // 33: kvorum.v1.UserScramCredentialRecord
-	(*RemoveUserScramCredentialRecord)(nil),    // 34: kvorum.v1.RemoveUserScramCredentialRecord
-	(*FeatureLevelRecord)(nil),                 // 35: kvorum.v1.FeatureLevelRecord
-	(*ProducerIdsRecord)(nil),                  // 36: kvorum.v1.ProducerIdsRecord
-	(*CompletedRequestRecord)(nil),             // 37: kvorum.v1.CompletedRequestRecord
-	(*ExpireRequestsRecord)(nil),               // 38: kvorum.v1.ExpireRequestsRecord
-	(*WriteReasonRecord)(nil),                  // 39: kvorum.v1.WriteReasonRecord
-	(*SessionRecord)(nil),                      // 40: kvorum.v1.SessionRecord
-	(*RemoveSessionRecord)(nil),                // 41: kvorum.v1.RemoveSessionRecord
-	(*LockNumberRecord)(nil),                   // 42: kvorum.v1.LockNumberRecord
-	(*LeaseRecord)(nil),                        // 43: kvorum.v1.LeaseRecord
-	(*RemoveLeaseRecord)(nil),                  // 44: kvorum.v1.RemoveLeaseRecord
-	(*ClaimsRecord)(nil),                       // 45: kvorum.v1.ClaimsRecord
-	(*ClaimGenerationRecord)(nil),              // 46: kvorum.v1.ClaimGenerationRecord
-	(*KafkaClusterRecord)(nil),                 // 47: kvorum.v1.KafkaClusterRecord
-	(*KafkaHistoryRecord)(nil),                 // 48: kvorum.v1.KafkaHistoryRecord
-	(*KafkaVoter)(nil),                         // 49: kvorum.v1.KafkaVoter
-	(*KafkaQuorumRecord)(nil),                  // 50: kvorum.v1.KafkaQuorumRecord
-	(*TopicPolicyRecord)(nil),                  // 51: kvorum.v1.TopicPolicyRecord
-	(*RemoveTopicPolicyRecord)(nil),            // 52: kvorum.v1.RemoveTopicPolicyRecord
-	(*StalledBrokersRecord)(nil),               // 53: kvorum.v1.StalledBrokersRecord
-	(*BalanceConsent)(nil),                     // 54: kvorum.v1.BalanceConsent
-	(*BalanceSettings)(nil),                    // 55: kvorum.v1.BalanceSettings
-	(*BalanceOutcome)(nil),                     // 56: kvorum.v1.BalanceOutcome
-	(*BalanceRecord)(nil),                      // 57: kvorum.v1.BalanceRecord
-	(*ExpireRequestsRecord_Eviction)(nil),      // 58: kvorum.v1.ExpireRequestsRecord.Eviction
-	(*ClaimsRecord_Grants)(nil),                // 59: kvorum.v1.ClaimsRecord.Grants
-	(*KafkaHistoryRecord_Refusal)(nil),         // 60: kvorum.v1.KafkaHistoryRecord.Refusal
-	(*TopicPolicyRecord_ConfigRule)(nil),       // 61: kvorum.v1.TopicPolicyRecord.ConfigRule
-	(*StalledBrokersRecord_StalledBroker)(nil), // 62: kvorum.v1.StalledBrokersRecord.StalledBroker
-	(*BalanceSettings_Topics)(nil),             // 63: kvorum.v1.BalanceSettings.Topics
-	(*BalanceRecord_Removal)(nil),              // 64: kvorum.v1.BalanceRecord.Removal
-	(*BalanceRecord_Factor)(nil),               // 65: kvorum.v1.BalanceRecord.Factor
-	(*BalanceRecord_Move)(nil),                 // 66: kvorum.v1.BalanceRecord.Move
-	(*Endpoint)(nil),                           // 67: kvorum.v1.Endpoint
-	(*SupportedFeature)(nil),                   // 68: kvorum.v1.SupportedFeature
-	(*EntryOwner)(nil),                         // 69: kvorum.v1.EntryOwner
-	(*EpochSpan)(nil),                          // 70: kvorum.v1.EpochSpan
+	(EntryLimitsRecord_Scope)(0),               // 9: kvorum.v1.EntryLimitsRecord.Scope
+	(BalanceOutcome_Result)(0),                 // 10: kvorum.v1.BalanceOutcome.Result
+	(*MetadataRecord)(nil),                     // 11: kvorum.v1.MetadataRecord
+	(*RecordBatchPayload)(nil),                 // 12: kvorum.v1.RecordBatchPayload
+	(*NoOpRecord)(nil),                         // 13: kvorum.v1.NoOpRecord
+	(*LogDirList)(nil),                         // 14: kvorum.v1.LogDirList
+	(*RegisterBrokerRecord)(nil),               // 15: kvorum.v1.RegisterBrokerRecord
+	(*UnregisterBrokerRecord)(nil),             // 16: kvorum.v1.UnregisterBrokerRecord
+	(*BrokerRegistrationChangeRecord)(nil),     // 17: kvorum.v1.BrokerRegistrationChangeRecord
+	(*TopicRecord)(nil),                        // 18: kvorum.v1.TopicRecord
+	(*RemoveTopicRecord)(nil),                  // 19: kvorum.v1.RemoveTopicRecord
+	(*PartitionRecord)(nil),                    // 20: kvorum.v1.PartitionRecord
+	(*PartitionChangeRecord)(nil),              // 21: kvorum.v1.PartitionChangeRecord
+	(*EntryRecord)(nil),                        // 22: kvorum.v1.EntryRecord
+	(*RemoveEntryRecord)(nil),                  // 23: kvorum.v1.RemoveEntryRecord
+	(*ExpiryClockRecord)(nil),                  // 24: kvorum.v1.ExpiryClockRecord
+	(*EntryLimitsRecord)(nil),                  // 25: kvorum.v1.EntryLimitsRecord
+	(*ConfigRecord)(nil),                       // 26: kvorum.v1.ConfigRecord
+	(*RemoveConfigRecord)(nil),                 // 27: kvorum.v1.RemoveConfigRecord
+	(*QuotaEntity)(nil),                        // 28: kvorum.v1.QuotaEntity
+	(*ClientQuotaRecord)(nil),                  // 29: kvorum.v1.ClientQuotaRecord
+	(*RemoveClientQuotaRecord)(nil),            // 30: kvorum.v1.RemoveClientQuotaRecord
+	(*AclBinding)(nil),                         // 31: kvorum.v1.AclBinding
+	(*AccessControlEntryRecord)(nil),           // 32: kvorum.v1.AccessControlEntryRecord
+	(*RemoveAccessControlEntryRecord)(nil),     // 33: kvorum.v1.RemoveAccessControlEntryRecord
+	(*BlockRecord)(nil),                        // 34: kvorum.v1.BlockRecord
+	(*RemoveBlockRecord)(nil),                  // 35: kvorum.v1.RemoveBlockRecord
+	(*UserScramCredentialRecord)(nil),          // 36: kvorum.v1.UserScramCredentialRecord
+	(*RemoveUserScramCredentialRecord)(nil),    // 37: kvorum.v1.RemoveUserScramCredentialRecord
+	(*FeatureLevelRecord)(nil),                 // 38: kvorum.v1.FeatureLevelRecord
+	(*ProducerIdsRecord)(nil),                  // 39: kvorum.v1.ProducerIdsRecord
+	(*CompletedRequestRecord)(nil),             // 40: kvorum.v1.CompletedRequestRecord
+	(*ExpireRequestsRecord)(nil),               // 41: kvorum.v1.ExpireRequestsRecord
+	(*WriteReasonRecord)(nil),                  // 42: kvorum.v1.WriteReasonRecord
+	(*SessionRecord)(nil),                      // 43: kvorum.v1.SessionRecord
+	(*RemoveSessionRecord)(nil),                // 44: kvorum.v1.RemoveSessionRecord
+	(*LockNumberRecord)(nil),                   // 45: kvorum.v1.LockNumberRecord
+	(*LeaseRecord)(nil),                        // 46: kvorum.v1.LeaseRecord
+	(*RemoveLeaseRecord)(nil),                  // 47: kvorum.v1.RemoveLeaseRecord
+	(*ClaimsRecord)(nil),                       // 48: kvorum.v1.ClaimsRecord
+	(*ClaimGenerationRecord)(nil),              // 49: kvorum.v1.ClaimGenerationRecord
+	(*KafkaClusterRecord)(nil),                 // 50: kvorum.v1.KafkaClusterRecord
+	(*KafkaHistoryRecord)(nil),                 // 51: kvorum.v1.KafkaHistoryRecord
+	(*KafkaVoter)(nil),                         // 52: kvorum.v1.KafkaVoter
+	(*KafkaQuorumRecord)(nil),                  // 53: kvorum.v1.KafkaQuorumRecord
+	(*TopicPolicyRecord)(nil),                  // 54: kvorum.v1.TopicPolicyRecord
+	(*RemoveTopicPolicyRecord)(nil),            // 55: kvorum.v1.RemoveTopicPolicyRecord
+	(*StalledBrokersRecord)(nil),               // 56: kvorum.v1.StalledBrokersRecord
+	(*BalanceConsent)(nil),                     // 57: kvorum.v1.BalanceConsent
+	(*BalanceSettings)(nil),                    // 58: kvorum.v1.BalanceSettings
+	(*BalanceOutcome)(nil),                     // 59: kvorum.v1.BalanceOutcome
+	(*BalanceRecord)(nil),                      // 60: kvorum.v1.BalanceRecord
+	(*ExpireRequestsRecord_Eviction)(nil),      // 61: kvorum.v1.ExpireRequestsRecord.Eviction
+	(*ClaimsRecord_Grants)(nil),                // 62: kvorum.v1.ClaimsRecord.Grants
+	(*KafkaHistoryRecord_Refusal)(nil),         // 63: kvorum.v1.KafkaHistoryRecord.Refusal
+	(*TopicPolicyRecord_ConfigRule)(nil),       // 64: kvorum.v1.TopicPolicyRecord.ConfigRule
+	(*StalledBrokersRecord_StalledBroker)(nil), // 65: kvorum.v1.StalledBrokersRecord.StalledBroker
+	(*BalanceSettings_Topics)(nil),             // 66: kvorum.v1.BalanceSettings.Topics
+	(*BalanceRecord_Removal)(nil),              // 67: kvorum.v1.BalanceRecord.Removal
+	(*BalanceRecord_Factor)(nil),               // 68: kvorum.v1.BalanceRecord.Factor
+	(*BalanceRecord_Move)(nil),                 // 69: kvorum.v1.BalanceRecord.Move
+	(*Endpoint)(nil),                           // 70: kvorum.v1.Endpoint
+	(*SupportedFeature)(nil),                   // 71: kvorum.v1.SupportedFeature
+	(*EntryOwner)(nil),                         // 72: kvorum.v1.EntryOwner
+	(*EpochSpan)(nil),                          // 73: kvorum.v1.EpochSpan
 }
 var file_kvorum_v1_record_proto_depIdxs = []int32{
-	12, // 0: kvorum.v1.MetadataRecord.no_op:type_name -> kvorum.v1.NoOpRecord
-	14, // 1: kvorum.v1.MetadataRecord.register_broker:type_name -> kvorum.v1.RegisterBrokerRecord
-	15, // 2: kvorum.v1.MetadataRecord.unregister_broker:type_name -> kvorum.v1.UnregisterBrokerRecord
-	16, // 3: kvorum.v1.MetadataRecord.broker_registration_change:type_name -> kvorum.v1.BrokerRegistrationChangeRecord
-	17, // 4: kvorum.v1.MetadataRecord.topic:type_name -> kvorum.v1.TopicRecord
-	18, // 5: kvorum.v1.MetadataRecord.remove_topic:type_name -> kvorum.v1.RemoveTopicRecord
-	19, // 6: kvorum.v1.MetadataRecord.partition:type_name -> kvorum.v1.PartitionRecord
-	20, // 7: kvorum.v1.MetadataRecord.partition_change:type_name -> kvorum.v1.PartitionChangeRecord
-	21, // 8: kvorum.v1.MetadataRecord.entry:type_name -> kvorum.v1.EntryRecord
-	22, // 9: kvorum.v1.MetadataRecord.remove_entry:type_name -> kvorum.v1.RemoveEntryRecord
-	23, // 10: kvorum.v1.MetadataRecord.config:type_name -> kvorum.v1.ConfigRecord
-	24, // 11: kvorum.v1.MetadataRecord.remove_config:type_name -> kvorum.v1.RemoveConfigRecord
-	26, // 12: kvorum.v1.MetadataRecord.client_quota:type_name -> kvorum.v1.ClientQuotaRecord
-	27, // 13: kvorum.v1.MetadataRecord.remove_client_quota:type_name -> kvorum.v1.RemoveClientQuotaRecord
-	29, // 14: kvorum.v1.MetadataRecord.access_control_entry:type_name -> kvorum.v1.AccessControlEntryRecord
-	30, // 15: kvorum.v1.MetadataRecord.remove_access_control_entry:type_name -> kvorum.v1.RemoveAccessControlEntryRecord
-	33, // 16: kvorum.v1.MetadataRecord.user_scram_credential:type_name -> kvorum.v1.UserScramCredentialRecord
-	34, // 17: kvorum.v1.MetadataRecord.remove_user_scram_credential:type_name -> kvorum.v1.RemoveUserScramCredentialRecord
-	35, // 18: kvorum.v1.MetadataRecord.feature_level:type_name -> kvorum.v1.FeatureLevelRecord
-	36, // 19: kvorum.v1.MetadataRecord.producer_ids:type_name -> kvorum.v1.ProducerIdsRecord
-	37, // 20: kvorum.v1.MetadataRecord.completed_request:type_name -> kvorum.v1.CompletedRequestRecord
-	38, // 21: kvorum.v1.MetadataRecord.expire_requests:type_name -> kvorum.v1.ExpireRequestsRecord
-	39, // 22: kvorum.v1.MetadataRecord.write_reason:type_name -> kvorum.v1.WriteReasonRecord
-	40, // 23: kvorum.v1.MetadataRecord.session:type_name -> kvorum.v1.SessionRecord
-	41, // 24: kvorum.v1.MetadataRecord.remove_session:type_name -> kvorum.v1.RemoveSessionRecord
-	42, // 25: kvorum.v1.MetadataRecord.lock_number:type_name -> kvorum.v1.LockNumberRecord
-	47, // 26: kvorum.v1.MetadataRecord.kafka_cluster:type_name -> kvorum.v1.KafkaClusterRecord
-	50, // 27: kvorum.v1.MetadataRecord.kafka_quorum:type_name -> kvorum.v1.KafkaQuorumRecord
-	31, // 28: kvorum.v1.MetadataRecord.block:type_name -> kvorum.v1.BlockRecord
-	32, // 29: kvorum.v1.MetadataRecord.remove_block:type_name -> kvorum.v1.RemoveBlockRecord
-	51, // 30: kvorum.v1.MetadataRecord.topic_policy:type_name -> kvorum.v1.TopicPolicyRecord
-	52, // 31: kvorum.v1.MetadataRecord.remove_topic_policy:type_name -> kvorum.v1.RemoveTopicPolicyRecord
-	53, // 32: kvorum.v1.MetadataRecord.stalled_brokers:type_name -> kvorum.v1.StalledBrokersRecord
-	57, // 33: kvorum.v1.MetadataRecord.balance:type_name -> kvorum.v1.BalanceRecord
-	48, // 34: kvorum.v1.MetadataRecord.kafka_history:type_name -> kvorum.v1.KafkaHistoryRecord
-	43, // 35: kvorum.v1.MetadataRecord.lease:type_name -> kvorum.v1.LeaseRecord
-	44, // 36: kvorum.v1.MetadataRecord.remove_lease:type_name -> kvorum.v1.RemoveLeaseRecord
-	45, // 37: kvorum.v1.MetadataRecord.claims:type_name -> kvorum.v1.ClaimsRecord
-	46, // 38: kvorum.v1.MetadataRecord.claim_generation:type_name -> kvorum.v1.ClaimGenerationRecord
-	10, // 39: kvorum.v1.RecordBatchPayload.records:type_name -> kvorum.v1.MetadataRecord
-	10, // 40: kvorum.v1.RecordBatchPayload.private_records:type_name -> kvorum.v1.MetadataRecord
-	67, // 41: kvorum.v1.RegisterBrokerRecord.endpoints:type_name -> kvorum.v1.Endpoint
-	68, // 42: kvorum.v1.RegisterBrokerRecord.features:type_name -> kvorum.v1.SupportedFeature
-	13, // 43: kvorum.v1.RegisterBrokerRecord.cordoned_log_dirs:type_name -> kvorum.v1.LogDirList
-	13, // 44: kvorum.v1.BrokerRegistrationChangeRecord.cordoned_log_dirs:type_name -> kvorum.v1.LogDirList
-	0,  // 45: kvorum.v1.PartitionRecord.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
-	0,  // 46: kvorum.v1.PartitionChangeRecord.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
-	69, // 47: kvorum.v1.EntryRecord.owner:type_name -> kvorum.v1.EntryOwner
-	1,  // 48: kvorum.v1.ConfigRecord.resource_type:type_name -> kvorum.v1.ConfigResourceType
-	1,  // 49: kvorum.v1.RemoveConfigRecord.resource_type:type_name -> kvorum.v1.ConfigResourceType
-	2,  // 50: kvorum.v1.QuotaEntity.type:type_name -> kvorum.v1.QuotaEntityType
-	25, // 51: kvorum.v1.ClientQuotaRecord.entity:type_name -> kvorum.v1.QuotaEntity
-	25, // 52: kvorum.v1.RemoveClientQuotaRecord.entity:type_name -> kvorum.v1.QuotaEntity
-	3,  // 53: kvorum.v1.AclBinding.resource_type:type_name -> kvorum.v1.AclResourceType
-	4,  // 54: kvorum.v1.AclBinding.pattern_type:type_name -> kvorum.v1.AclPatternType
-	5,  // 55: kvorum.v1.AclBinding.operation:type_name -> kvorum.v1.AclOperation
-	6,  // 56: kvorum.v1.AclBinding.permission:type_name -> kvorum.v1.AclPermission
-	28, // 57: kvorum.v1.AccessControlEntryRecord.binding:type_name -> kvorum.v1.AclBinding
-	7,  // 58: kvorum.v1.UserScramCredentialRecord.mechanism:type_name -> kvorum.v1.ScramMechanism
-	7,  // 59: kvorum.v1.RemoveUserScramCredentialRecord.mechanism:type_name -> kvorum.v1.ScramMechanism
-	58, // 60: kvorum.v1.ExpireRequestsRecord.evictions:type_name -> kvorum.v1.ExpireRequestsRecord.Eviction
-	59, // 61: kvorum.v1.ClaimsRecord.grants:type_name -> kvorum.v1.ClaimsRecord.Grants
-	49, // 62: kvorum.v1.KafkaClusterRecord.kraft_voters:type_name -> kvorum.v1.KafkaVoter
-	70, // 63: kvorum.v1.KafkaHistoryRecord.epochs:type_name -> kvorum.v1.EpochSpan
-	60, // 64: kvorum.v1.KafkaHistoryRecord.refusals:type_name -> kvorum.v1.KafkaHistoryRecord.Refusal
-	49, // 65: kvorum.v1.KafkaQuorumRecord.voters:type_name -> kvorum.v1.KafkaVoter
-	61, // 66: kvorum.v1.TopicPolicyRecord.configs:type_name -> kvorum.v1.TopicPolicyRecord.ConfigRule
-	62, // 67: kvorum.v1.StalledBrokersRecord.brokers:type_name -> kvorum.v1.StalledBrokersRecord.StalledBroker
-	63, // 68: kvorum.v1.BalanceSettings.excluded_topics:type_name -> kvorum.v1.BalanceSettings.Topics
-	9,  // 69: kvorum.v1.BalanceOutcome.result:type_name -> kvorum.v1.BalanceOutcome.Result
-	55, // 70: kvorum.v1.BalanceRecord.settings:type_name -> kvorum.v1.BalanceSettings
-	64, // 71: kvorum.v1.BalanceRecord.removals:type_name -> kvorum.v1.BalanceRecord.Removal
-	65, // 72: kvorum.v1.BalanceRecord.factors:type_name -> kvorum.v1.BalanceRecord.Factor
-	54, // 73: kvorum.v1.BalanceRecord.rebalance:type_name -> kvorum.v1.BalanceConsent
-	66, // 74: kvorum.v1.BalanceRecord.moves:type_name -> kvorum.v1.BalanceRecord.Move
-	56, // 75: kvorum.v1.BalanceRecord.outcome:type_name -> kvorum.v1.BalanceOutcome
-	54, // 76: kvorum.v1.BalanceRecord.Removal.consent:type_name -> kvorum.v1.BalanceConsent
-	54, // 77: kvorum.v1.BalanceRecord.Factor.consent:type_name -> kvorum.v1.BalanceConsent
-	78, // [78:78] is the sub-list for method output_type
-	78, // [78:78] is the sub-list for method input_type
-	78, // [78:78] is the sub-list for extension type_name
-	78, // [78:78] is the sub-list for extension extendee
-	0,  // [0:78] is the sub-list for field type_name
+	13, // 0: kvorum.v1.MetadataRecord.no_op:type_name -> kvorum.v1.NoOpRecord
+	15, // 1: kvorum.v1.MetadataRecord.register_broker:type_name -> kvorum.v1.RegisterBrokerRecord
+	16, // 2: kvorum.v1.MetadataRecord.unregister_broker:type_name -> kvorum.v1.UnregisterBrokerRecord
+	17, // 3: kvorum.v1.MetadataRecord.broker_registration_change:type_name -> kvorum.v1.BrokerRegistrationChangeRecord
+	18, // 4: kvorum.v1.MetadataRecord.topic:type_name -> kvorum.v1.TopicRecord
+	19, // 5: kvorum.v1.MetadataRecord.remove_topic:type_name -> kvorum.v1.RemoveTopicRecord
+	20, // 6: kvorum.v1.MetadataRecord.partition:type_name -> kvorum.v1.PartitionRecord
+	21, // 7: kvorum.v1.MetadataRecord.partition_change:type_name -> kvorum.v1.PartitionChangeRecord
+	22, // 8: kvorum.v1.MetadataRecord.entry:type_name -> kvorum.v1.EntryRecord
+	23, // 9: kvorum.v1.MetadataRecord.remove_entry:type_name -> kvorum.v1.RemoveEntryRecord
+	26, // 10: kvorum.v1.MetadataRecord.config:type_name -> kvorum.v1.ConfigRecord
+	27, // 11: kvorum.v1.MetadataRecord.remove_config:type_name -> kvorum.v1.RemoveConfigRecord
+	29, // 12: kvorum.v1.MetadataRecord.client_quota:type_name -> kvorum.v1.ClientQuotaRecord
+	30, // 13: kvorum.v1.MetadataRecord.remove_client_quota:type_name -> kvorum.v1.RemoveClientQuotaRecord
+	32, // 14: kvorum.v1.MetadataRecord.access_control_entry:type_name -> kvorum.v1.AccessControlEntryRecord
+	33, // 15: kvorum.v1.MetadataRecord.remove_access_control_entry:type_name -> kvorum.v1.RemoveAccessControlEntryRecord
+	36, // 16: kvorum.v1.MetadataRecord.user_scram_credential:type_name -> kvorum.v1.UserScramCredentialRecord
+	37, // 17: kvorum.v1.MetadataRecord.remove_user_scram_credential:type_name -> kvorum.v1.RemoveUserScramCredentialRecord
+	38, // 18: kvorum.v1.MetadataRecord.feature_level:type_name -> kvorum.v1.FeatureLevelRecord
+	39, // 19: kvorum.v1.MetadataRecord.producer_ids:type_name -> kvorum.v1.ProducerIdsRecord
+	40, // 20: kvorum.v1.MetadataRecord.completed_request:type_name -> kvorum.v1.CompletedRequestRecord
+	41, // 21: kvorum.v1.MetadataRecord.expire_requests:type_name -> kvorum.v1.ExpireRequestsRecord
+	42, // 22: kvorum.v1.MetadataRecord.write_reason:type_name -> kvorum.v1.WriteReasonRecord
+	43, // 23: kvorum.v1.MetadataRecord.session:type_name -> kvorum.v1.SessionRecord
+	44, // 24: kvorum.v1.MetadataRecord.remove_session:type_name -> kvorum.v1.RemoveSessionRecord
+	45, // 25: kvorum.v1.MetadataRecord.lock_number:type_name -> kvorum.v1.LockNumberRecord
+	50, // 26: kvorum.v1.MetadataRecord.kafka_cluster:type_name -> kvorum.v1.KafkaClusterRecord
+	53, // 27: kvorum.v1.MetadataRecord.kafka_quorum:type_name -> kvorum.v1.KafkaQuorumRecord
+	34, // 28: kvorum.v1.MetadataRecord.block:type_name -> kvorum.v1.BlockRecord
+	35, // 29: kvorum.v1.MetadataRecord.remove_block:type_name -> kvorum.v1.RemoveBlockRecord
+	54, // 30: kvorum.v1.MetadataRecord.topic_policy:type_name -> kvorum.v1.TopicPolicyRecord
+	55, // 31: kvorum.v1.MetadataRecord.remove_topic_policy:type_name -> kvorum.v1.RemoveTopicPolicyRecord
+	56, // 32: kvorum.v1.MetadataRecord.stalled_brokers:type_name -> kvorum.v1.StalledBrokersRecord
+	60, // 33: kvorum.v1.MetadataRecord.balance:type_name -> kvorum.v1.BalanceRecord
+	51, // 34: kvorum.v1.MetadataRecord.kafka_history:type_name -> kvorum.v1.KafkaHistoryRecord
+	46, // 35: kvorum.v1.MetadataRecord.lease:type_name -> kvorum.v1.LeaseRecord
+	47, // 36: kvorum.v1.MetadataRecord.remove_lease:type_name -> kvorum.v1.RemoveLeaseRecord
+	48, // 37: kvorum.v1.MetadataRecord.claims:type_name -> kvorum.v1.ClaimsRecord
+	49, // 38: kvorum.v1.MetadataRecord.claim_generation:type_name -> kvorum.v1.ClaimGenerationRecord
+	24, // 39: kvorum.v1.MetadataRecord.expiry_clock:type_name -> kvorum.v1.ExpiryClockRecord
+	25, // 40: kvorum.v1.MetadataRecord.entry_limits:type_name -> kvorum.v1.EntryLimitsRecord
+	11, // 41: kvorum.v1.RecordBatchPayload.records:type_name -> kvorum.v1.MetadataRecord
+	11, // 42: kvorum.v1.RecordBatchPayload.private_records:type_name -> kvorum.v1.MetadataRecord
+	70, // 43: kvorum.v1.RegisterBrokerRecord.endpoints:type_name -> kvorum.v1.Endpoint
+	71, // 44: kvorum.v1.RegisterBrokerRecord.features:type_name -> kvorum.v1.SupportedFeature
+	14, // 45: kvorum.v1.RegisterBrokerRecord.cordoned_log_dirs:type_name -> kvorum.v1.LogDirList
+	14, // 46: kvorum.v1.BrokerRegistrationChangeRecord.cordoned_log_dirs:type_name -> kvorum.v1.LogDirList
+	0,  // 47: kvorum.v1.PartitionRecord.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
+	0,  // 48: kvorum.v1.PartitionChangeRecord.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
+	72, // 49: kvorum.v1.EntryRecord.owner:type_name -> kvorum.v1.EntryOwner
+	9,  // 50: kvorum.v1.EntryLimitsRecord.scope:type_name -> kvorum.v1.EntryLimitsRecord.Scope
+	1,  // 51: kvorum.v1.ConfigRecord.resource_type:type_name -> kvorum.v1.ConfigResourceType
+	1,  // 52: kvorum.v1.RemoveConfigRecord.resource_type:type_name -> kvorum.v1.ConfigResourceType
+	2,  // 53: kvorum.v1.QuotaEntity.type:type_name -> kvorum.v1.QuotaEntityType
+	28, // 54: kvorum.v1.ClientQuotaRecord.entity:type_name -> kvorum.v1.QuotaEntity
+	28, // 55: kvorum.v1.RemoveClientQuotaRecord.entity:type_name -> kvorum.v1.QuotaEntity
+	3,  // 56: kvorum.v1.AclBinding.resource_type:type_name -> kvorum.v1.AclResourceType
+	4,  // 57: kvorum.v1.AclBinding.pattern_type:type_name -> kvorum.v1.AclPatternType
+	5,  // 58: kvorum.v1.AclBinding.operation:type_name -> kvorum.v1.AclOperation
+	6,  // 59: kvorum.v1.AclBinding.permission:type_name -> kvorum.v1.AclPermission
+	31, // 60: kvorum.v1.AccessControlEntryRecord.binding:type_name -> kvorum.v1.AclBinding
+	7,  // 61: kvorum.v1.UserScramCredentialRecord.mechanism:type_name -> kvorum.v1.ScramMechanism
+	7,  // 62: kvorum.v1.RemoveUserScramCredentialRecord.mechanism:type_name -> kvorum.v1.ScramMechanism
+	61, // 63: kvorum.v1.ExpireRequestsRecord.evictions:type_name -> kvorum.v1.ExpireRequestsRecord.Eviction
+	62, // 64: kvorum.v1.ClaimsRecord.grants:type_name -> kvorum.v1.ClaimsRecord.Grants
+	52, // 65: kvorum.v1.KafkaClusterRecord.kraft_voters:type_name -> kvorum.v1.KafkaVoter
+	73, // 66: kvorum.v1.KafkaHistoryRecord.epochs:type_name -> kvorum.v1.EpochSpan
+	63, // 67: kvorum.v1.KafkaHistoryRecord.refusals:type_name -> kvorum.v1.KafkaHistoryRecord.Refusal
+	52, // 68: kvorum.v1.KafkaQuorumRecord.voters:type_name -> kvorum.v1.KafkaVoter
+	64, // 69: kvorum.v1.TopicPolicyRecord.configs:type_name -> kvorum.v1.TopicPolicyRecord.ConfigRule
+	65, // 70: kvorum.v1.StalledBrokersRecord.brokers:type_name -> kvorum.v1.StalledBrokersRecord.StalledBroker
+	66, // 71: kvorum.v1.BalanceSettings.excluded_topics:type_name -> kvorum.v1.BalanceSettings.Topics
+	10, // 72: kvorum.v1.BalanceOutcome.result:type_name -> kvorum.v1.BalanceOutcome.Result
+	58, // 73: kvorum.v1.BalanceRecord.settings:type_name -> kvorum.v1.BalanceSettings
+	67, // 74: kvorum.v1.BalanceRecord.removals:type_name -> kvorum.v1.BalanceRecord.Removal
+	68, // 75: kvorum.v1.BalanceRecord.factors:type_name -> kvorum.v1.BalanceRecord.Factor
+	57, // 76: kvorum.v1.BalanceRecord.rebalance:type_name -> kvorum.v1.BalanceConsent
+	69, // 77: kvorum.v1.BalanceRecord.moves:type_name -> kvorum.v1.BalanceRecord.Move
+	59, // 78: kvorum.v1.BalanceRecord.outcome:type_name -> kvorum.v1.BalanceOutcome
+	57, // 79: kvorum.v1.BalanceRecord.Removal.consent:type_name -> kvorum.v1.BalanceConsent
+	57, // 80: kvorum.v1.BalanceRecord.Factor.consent:type_name -> kvorum.v1.BalanceConsent
+	81, // [81:81] is the sub-list for method output_type
+	81, // [81:81] is the sub-list for method input_type
+	81, // [81:81] is the sub-list for extension type_name
+	81, // [81:81] is the sub-list for extension extendee
+	0,  // [0:81] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_record_proto_init() }
@@ -6017,19 +6286,21 @@ func file_kvorum_v1_record_proto_init() {
 		(*MetadataRecord_RemoveLease)(nil),
 		(*MetadataRecord_Claims)(nil),
 		(*MetadataRecord_ClaimGeneration)(nil),
+		(*MetadataRecord_ExpiryClock)(nil),
+		(*MetadataRecord_EntryLimits)(nil),
 	}
-	file_kvorum_v1_record_proto_msgTypes[13].OneofWrappers = []any{}
 	file_kvorum_v1_record_proto_msgTypes[15].OneofWrappers = []any{}
-	file_kvorum_v1_record_proto_msgTypes[36].OneofWrappers = []any{}
-	file_kvorum_v1_record_proto_msgTypes[45].OneofWrappers = []any{}
-	file_kvorum_v1_record_proto_msgTypes[51].OneofWrappers = []any{}
+	file_kvorum_v1_record_proto_msgTypes[17].OneofWrappers = []any{}
+	file_kvorum_v1_record_proto_msgTypes[38].OneofWrappers = []any{}
+	file_kvorum_v1_record_proto_msgTypes[47].OneofWrappers = []any{}
+	file_kvorum_v1_record_proto_msgTypes[53].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_record_proto_rawDesc), len(file_kvorum_v1_record_proto_rawDesc)),
-			NumEnums:      10,
-			NumMessages:   57,
+			NumEnums:      11,
+			NumMessages:   59,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -136,8 +136,19 @@ type SubscribeRequest struct {
 	// differs from this stream's filter, the stream starts with Reset.
 	ResumeFilterId uint64 `protobuf:"fixed64,7,opt,name=resume_filter_id,json=resumeFilterId,proto3" json:"resume_filter_id,omitempty"`
 	Source         Source `protobuf:"varint,8,opt,name=source,proto3,enum=kvorum.v1.Source" json:"source,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Makes a stream without resume_from begin like a read with these options. If the controller
+	// cannot confirm a linearizable start within a second, the stream fails with LEADER_NOT_AVAILABLE.
+	// A min_position of another generation is ignored. If absent, the stream begins with the
+	// controller's applied state, which can be behind.
+	Start *ReadOptions `protobuf:"bytes,9,opt,name=start,proto3" json:"start,omitempty"`
+	// Omits the commits without a matching record, so that an idle filtered stream costs nothing. One
+	// empty commit covers them before each bookmark and before GoAway. Streams with the same filter
+	// share their commits, so empty ones can still arrive. Do not set it to wait for positions.
+	SkipEmptyCommits bool `protobuf:"varint,10,opt,name=skip_empty_commits,json=skipEmptyCommits,proto3" json:"skip_empty_commits,omitempty"`
+	// Ignores resume_filter_id, so that a stream can begin at the position of any read.
+	ResumeAnyFilter bool `protobuf:"varint,11,opt,name=resume_any_filter,json=resumeAnyFilter,proto3" json:"resume_any_filter,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *SubscribeRequest) Reset() {
@@ -224,6 +235,27 @@ func (x *SubscribeRequest) GetSource() Source {
 		return x.Source
 	}
 	return Source_SOURCE_LOCAL
+}
+
+func (x *SubscribeRequest) GetStart() *ReadOptions {
+	if x != nil {
+		return x.Start
+	}
+	return nil
+}
+
+func (x *SubscribeRequest) GetSkipEmptyCommits() bool {
+	if x != nil {
+		return x.SkipEmptyCommits
+	}
+	return false
+}
+
+func (x *SubscribeRequest) GetResumeAnyFilter() bool {
+	if x != nil {
+		return x.ResumeAnyFilter
+	}
+	return false
 }
 
 // Selects part of the metadata. A record must match every field that is set.
@@ -1112,7 +1144,7 @@ var File_kvorum_v1_stream_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_stream_proto_rawDesc = "" +
 	"\n" +
-	"\x16kvorum/v1/stream.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\"\x93\x03\n" +
+	"\x16kvorum/v1/stream.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\"\x9b\x04\n" +
 	"\x10SubscribeRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x129\n" +
@@ -1123,7 +1155,11 @@ const file_kvorum_v1_stream_proto_rawDesc = "" +
 	"\fbroker_epoch\x18\x05 \x01(\x03H\x02R\vbrokerEpoch\x88\x01\x01\x122\n" +
 	"\x06filter\x18\x06 \x01(\v2\x1a.kvorum.v1.SubscribeFilterR\x06filter\x12(\n" +
 	"\x10resume_filter_id\x18\a \x01(\x06R\x0eresumeFilterId\x12)\n" +
-	"\x06source\x18\b \x01(\x0e2\x11.kvorum.v1.SourceR\x06sourceB\x0e\n" +
+	"\x06source\x18\b \x01(\x0e2\x11.kvorum.v1.SourceR\x06source\x12,\n" +
+	"\x05start\x18\t \x01(\v2\x16.kvorum.v1.ReadOptionsR\x05start\x12,\n" +
+	"\x12skip_empty_commits\x18\n" +
+	" \x01(\bR\x10skipEmptyCommits\x12*\n" +
+	"\x11resume_any_filter\x18\v \x01(\bR\x0fresumeAnyFilterB\x0e\n" +
 	"\f_resume_fromB\f\n" +
 	"\n" +
 	"_broker_idB\x0f\n" +
@@ -1237,36 +1273,38 @@ var file_kvorum_v1_stream_proto_goTypes = []any{
 	(*Reset)(nil),             // 13: kvorum.v1.Reset
 	(*GoAway)(nil),            // 14: kvorum.v1.GoAway
 	(*Position)(nil),          // 15: kvorum.v1.Position
-	(*MetadataRecord)(nil),    // 16: kvorum.v1.MetadataRecord
+	(*ReadOptions)(nil),       // 16: kvorum.v1.ReadOptions
+	(*MetadataRecord)(nil),    // 17: kvorum.v1.MetadataRecord
 }
 var file_kvorum_v1_stream_proto_depIdxs = []int32{
 	15, // 0: kvorum.v1.SubscribeRequest.resume_from:type_name -> kvorum.v1.Position
 	3,  // 1: kvorum.v1.SubscribeRequest.filter:type_name -> kvorum.v1.SubscribeFilter
 	0,  // 2: kvorum.v1.SubscribeRequest.source:type_name -> kvorum.v1.Source
-	4,  // 3: kvorum.v1.SubscribeFilter.entries:type_name -> kvorum.v1.EntryRange
-	7,  // 4: kvorum.v1.SubscribeResponse.updates:type_name -> kvorum.v1.MetadataUpdate
-	8,  // 5: kvorum.v1.MetadataUpdate.hello:type_name -> kvorum.v1.Hello
-	9,  // 6: kvorum.v1.MetadataUpdate.snapshot_chunk:type_name -> kvorum.v1.SnapshotChunk
-	10, // 7: kvorum.v1.MetadataUpdate.snapshot_end:type_name -> kvorum.v1.SnapshotEnd
-	11, // 8: kvorum.v1.MetadataUpdate.commit:type_name -> kvorum.v1.Commit
-	12, // 9: kvorum.v1.MetadataUpdate.bookmark:type_name -> kvorum.v1.Bookmark
-	13, // 10: kvorum.v1.MetadataUpdate.reset:type_name -> kvorum.v1.Reset
-	14, // 11: kvorum.v1.MetadataUpdate.go_away:type_name -> kvorum.v1.GoAway
-	15, // 12: kvorum.v1.Hello.start:type_name -> kvorum.v1.Position
-	16, // 13: kvorum.v1.SnapshotChunk.records:type_name -> kvorum.v1.MetadataRecord
-	15, // 14: kvorum.v1.SnapshotEnd.position:type_name -> kvorum.v1.Position
-	15, // 15: kvorum.v1.Commit.to:type_name -> kvorum.v1.Position
-	5,  // 16: kvorum.v1.Commit.left_scope:type_name -> kvorum.v1.LeftScope
-	16, // 17: kvorum.v1.Commit.records:type_name -> kvorum.v1.MetadataRecord
-	15, // 18: kvorum.v1.Bookmark.position:type_name -> kvorum.v1.Position
-	1,  // 19: kvorum.v1.Reset.reason:type_name -> kvorum.v1.Reset.Reason
-	2,  // 20: kvorum.v1.MetadataStreamService.Subscribe:input_type -> kvorum.v1.SubscribeRequest
-	6,  // 21: kvorum.v1.MetadataStreamService.Subscribe:output_type -> kvorum.v1.SubscribeResponse
-	21, // [21:22] is the sub-list for method output_type
-	20, // [20:21] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	16, // 3: kvorum.v1.SubscribeRequest.start:type_name -> kvorum.v1.ReadOptions
+	4,  // 4: kvorum.v1.SubscribeFilter.entries:type_name -> kvorum.v1.EntryRange
+	7,  // 5: kvorum.v1.SubscribeResponse.updates:type_name -> kvorum.v1.MetadataUpdate
+	8,  // 6: kvorum.v1.MetadataUpdate.hello:type_name -> kvorum.v1.Hello
+	9,  // 7: kvorum.v1.MetadataUpdate.snapshot_chunk:type_name -> kvorum.v1.SnapshotChunk
+	10, // 8: kvorum.v1.MetadataUpdate.snapshot_end:type_name -> kvorum.v1.SnapshotEnd
+	11, // 9: kvorum.v1.MetadataUpdate.commit:type_name -> kvorum.v1.Commit
+	12, // 10: kvorum.v1.MetadataUpdate.bookmark:type_name -> kvorum.v1.Bookmark
+	13, // 11: kvorum.v1.MetadataUpdate.reset:type_name -> kvorum.v1.Reset
+	14, // 12: kvorum.v1.MetadataUpdate.go_away:type_name -> kvorum.v1.GoAway
+	15, // 13: kvorum.v1.Hello.start:type_name -> kvorum.v1.Position
+	17, // 14: kvorum.v1.SnapshotChunk.records:type_name -> kvorum.v1.MetadataRecord
+	15, // 15: kvorum.v1.SnapshotEnd.position:type_name -> kvorum.v1.Position
+	15, // 16: kvorum.v1.Commit.to:type_name -> kvorum.v1.Position
+	5,  // 17: kvorum.v1.Commit.left_scope:type_name -> kvorum.v1.LeftScope
+	17, // 18: kvorum.v1.Commit.records:type_name -> kvorum.v1.MetadataRecord
+	15, // 19: kvorum.v1.Bookmark.position:type_name -> kvorum.v1.Position
+	1,  // 20: kvorum.v1.Reset.reason:type_name -> kvorum.v1.Reset.Reason
+	2,  // 21: kvorum.v1.MetadataStreamService.Subscribe:input_type -> kvorum.v1.SubscribeRequest
+	6,  // 22: kvorum.v1.MetadataStreamService.Subscribe:output_type -> kvorum.v1.SubscribeResponse
+	22, // [22:23] is the sub-list for method output_type
+	21, // [21:22] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_stream_proto_init() }

@@ -2727,7 +2727,9 @@ type AlterPartitionReassignmentsRequest_Item struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Topic          *TopicRef              `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
 	PartitionIndex int32                  `protobuf:"varint,2,opt,name=partition_index,json=partitionIndex,proto3" json:"partition_index,omitempty"`
-	Replicas       []int32                `protobuf:"varint,3,rep,packed,name=replicas,proto3" json:"replicas,omitempty"` // the target, preferred leader first; with cancel: none
+	// The target, preferred leader first; with cancel: none. For an exclusive topic, it is one node
+	// that serves the topic.
+	Replicas []int32 `protobuf:"varint,3,rep,packed,name=replicas,proto3" json:"replicas,omitempty"`
 	// Restore the replicas from before the reassignment, even if its target was replaced.
 	Cancel        bool `protobuf:"varint,4,opt,name=cancel,proto3" json:"cancel,omitempty"`
 	unknownFields protoimpl.UnknownFields
