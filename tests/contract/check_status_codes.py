@@ -36,7 +36,7 @@ LIBRARIES = (
     Library("python/kvorum/*.py", ("errors.py",), rf"""["'](?:{NAMES})["']|StatusCode|\w*\.code\b""",
             r"CallError\(", ('code in ("INTERNAL",)', "if error.code:", "grpc.StatusCode.OK")),
     Library("java/src/**/*.java", ("Failure.java", "KvorumException.java"),
-            rf"\b(?:Code|Status)\.(?:{NAMES})\b|\.code\(\)|\.getCode\(\)", r"KvorumException\.local\(",
+            rf"\b(?:Code|Status)\.(?:{NAMES})\b|\.code\(\)|\.getCode\(\)", r"KvorumException\.(?:local|unanswered)\(",
             ("code == Code.INTERNAL", "switch (error.code())", "status.getCode()")),
     Library("go/*.go", ("errors.go",), r"\bcodes\.[A-Z]\w*|\.Code\b", r"Error\{Code:|status\.Errorf?\(",
             ("case codes.Internal:", "switch status.Code(err)", "failure.Code == 14")),

@@ -43,7 +43,12 @@ TEST(MonitoringTest, RulesAndDashboardAskForWhatAClusterServes) {
   ASSERT_TRUE(broker.AwaitUnfenced());
   // Some metrics appear only after the first event that they count.
   ASSERT_EQ(Kvorumctl(cluster, {"topic", "create", "t", "--wait", "applied"}).exit_code, 0);
+  ASSERT_EQ(Kvorumctl(cluster, {"topic", "create", "shards", "--exclusive"}).exit_code, 0);
+  ASSERT_EQ(Kvorumctl(cluster, {"entry", "put", "--namespace", "app", "k", "v"}).exit_code, 0);
   ASSERT_EQ(Kvorumctl(cluster, {"snapshot", "make"}).exit_code, 0);
+  ASSERT_TRUE(Eventually([&] {
+    return Contains(Scrape(cluster, cluster.WaitForLeader()), "\nkvorum_service_crashes_total{");
+  }));
   ASSERT_NE(Kvorumctl(cluster,
                       {"--tls-directory", cluster.IdentityOf("stranger"), "topic", "delete", "t"})
                 .exit_code,
