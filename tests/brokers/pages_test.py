@@ -50,6 +50,9 @@ class TablesTest(unittest.TestCase):
             is_of_transaction = key == 'fmt::format("{}_index"'
             keys |= {"operation_index", "precondition_index"} if is_of_transaction else {key.strip('"')}
         keys.remove("publish::kLogStartFact")  # never leaves the server
+        headers = "".join(read(path) for path in (TOP / "server").rglob("*.h"))
+        constants = dict(re.findall(r'(k\w+Fact)\[\] = "(\w+)"', headers))
+        keys = {constants.get(key, key) for key in keys}
         self.assertCountEqual(dict(rows_under(ERRORS_PAGE, "Keys of ErrorInfo.metadata")), keys)
 
     def test_every_update_of_a_stream_is_explained(self):
