@@ -92,8 +92,8 @@ public final class Configs {
           compare(type, name, value);
         }
         checkDefault(type, key, defaults.get(name));
-      } else if (name.equals("levelling.delay.ms")) {
-        compare(type, name, "1"); // it is for exclusive topics, so a Kafka cluster must refuse it
+      } else if (name.equals("levelling.delay.ms") || name.equals("parked.partitions")) {
+        compare(type, name, "1"); // both are for exclusive topics, so Kafka topics refuse them
       } else if (Tool.IS_NEWEST_KAFKA
           && type != Type.BROKER) { // brokers ignore keys of later releases
         failures.add("only Kvorum has " + type + " " + name);

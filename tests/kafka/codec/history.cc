@@ -12,23 +12,32 @@
 namespace kvorum::kafka {
 namespace {
 
-// Runs one command and prints its batch.
+void PrintBatch(Offset from, Offset to, std::string payload, std::ostream& out) {
+  const publish::CommittedUpdate update{
+      from, to, Epoch(1),
+      payload.empty() ? nullptr : std::make_shared<const std::string>(std::move(payload)), 1'000};
+  out << "batch " << absl::BytesToHexString(ToKafkaBatch(update)) << '\n';
+}
+
+// Runs one command and prints its batches.
 void PrintStep(RandomKafkaCommands& commands, std::ostream& out) {
   World& world = commands.world();
   const size_t first = world.log().size();
-  const Offset from = world.next_offset();
+  Offset from = world.next_offset();
   commands.Step();
-  if (world.next_offset() == from) {
-    return;
-  }
   std::string payload;
   for (size_t i = first; i < world.log().size(); ++i) {
-    AppendRecord(world.log()[i].second, payload);
+    const auto& [offset, record] = world.log()[i];
+    AppendRecord(record, payload);
+    // As in the controller, a step of the expiry clock is a batch of its own.
+    if (record.has_expiry_clock()) {
+      PrintBatch(from, offset + 1, std::exchange(payload, {}), out);
+      from = offset + 1;
+    }
   }
-  const publish::CommittedUpdate update{
-      from, world.next_offset(), Epoch(1),
-      payload.empty() ? nullptr : std::make_shared<const std::string>(std::move(payload)), 1'000};
-  out << "batch " << absl::BytesToHexString(ToKafkaBatch(update)) << '\n';
+  if (world.next_offset() != from) {
+    PrintBatch(from, world.next_offset(), std::move(payload), out);
+  }
 }
 
 void PrintSnapshot(World& world, std::ostream& out) {
