@@ -243,7 +243,7 @@ public class BatchingTest {
   public void refusedGetManyIsNotTriedAgain() throws Exception {
     overlap();
     var served = node.client.getEntryAsync(getOf("served"));
-    next(node.getBatches).answer(parse(GetEntriesResponse.class, "results {}"));
+    next(node.getBatches).answer(parse(GetEntriesResponse.class, "results { entry {} }"));
     resultOf(served);
     node.client.getEntryAsync(getOf("k"));
     next(node.getBatches).replies().onError(Status.UNIMPLEMENTED.asRuntimeException());
