@@ -18,6 +18,7 @@ from random_calls import KEYS, RandomCalls
 
 CALLERS, STEPS, FAILOVERS = 12, 60, 2
 MAX_VALUE_BYTES = 1_000_000
+PIPELINE_END_S = 10  # far above the time after which a library closes an idle pipeline
 
 
 def replace_leader(quorum: Quorum) -> None:
@@ -70,11 +71,14 @@ def check_transport(quorum: Quorum, checker: Checker, is_batching: bool) -> None
         def is_used_by_a_burst() -> bool:
             for call in [checker.send(*words) for _ in range(64)]:
                 call.result()
+            # Another burst would keep the pipeline open, so it is sent only if this one did not overlap.
+            next_burst = time.monotonic() + (PIPELINE_END_S if is_batching else 0)
+            wait_for(lambda: count(method) > before or time.monotonic() >= next_burst)
             return count(method) > before
 
         before = count(method)
         if is_batching:
-            wait_for(is_used_by_a_burst, f"a call of {method}", interval=1.5)
+            wait_for(is_used_by_a_burst, f"a call of {method}")
         else:
             assert not is_used_by_a_burst() and not count("PipelineService"), f"{method} was used"
 

@@ -30,7 +30,7 @@ import kvorum.v1.PipelineServiceGrpc;
 final class WritePipeline extends ClientCall.Listener<WriteResponse> {
   private static final int MAX_WRITES_PER_MESSAGE = 1000;
   private static final int MAX_MESSAGE_BYTES = 256 << 10;
-  private static final Duration IDLE_TIME = Duration.ofSeconds(2);
+  private static final Duration IDLE_TIME = Duration.ofSeconds(1);
 
   private final ManagedChannel channel;
   private final BatchGate gate;
