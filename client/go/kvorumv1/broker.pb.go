@@ -47,6 +47,7 @@ type RegisterBrokerRequest struct {
 	// topic, serves only exclusive ones, and sends no heartbeats. The registration ends with the lease.
 	// Needs metadata.version 9.
 	EphemeralLease *durationpb.Duration `protobuf:"bytes,23,opt,name=ephemeral_lease,json=ephemeralLease,proto3" json:"ephemeral_lease,omitempty"`
+	Capacity       float64              `protobuf:"fixed64,24,opt,name=capacity,proto3" json:"capacity,omitempty"` // of an ephemeral node, as in ClaimPartitionsRequest
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -163,6 +164,13 @@ func (x *RegisterBrokerRequest) GetEphemeralLease() *durationpb.Duration {
 		return x.EphemeralLease
 	}
 	return nil
+}
+
+func (x *RegisterBrokerRequest) GetCapacity() float64 {
+	if x != nil {
+		return x.Capacity
+	}
+	return 0
 }
 
 type RegisterBrokerResponse struct {
@@ -480,12 +488,15 @@ type NodeProgress struct {
 	// stay, and the rest go to other nodes.
 	IsBlocked bool `protobuf:"varint,4,opt,name=is_blocked,json=isBlocked,proto3" json:"is_blocked,omitempty"`
 	// The incoming partitions that it could open at once. Their owners are asked to release them.
-	Ready    []*PartitionSet `protobuf:"bytes,5,rep,name=ready,proto3" json:"ready,omitempty"`
-	Declined []*PartitionSet `protobuf:"bytes,6,rep,name=declined,proto3" json:"declined,omitempty"` // the incoming partitions that it has failed to prepare
+	Ready []*PartitionSet `protobuf:"bytes,5,rep,name=ready,proto3" json:"ready,omitempty"`
+	// The incoming and standby partitions that it has failed to prepare.
+	Declined []*PartitionSet `protobuf:"bytes,6,rep,name=declined,proto3" json:"declined,omitempty"`
 	// Asks to move all its partitions to other nodes. This cannot be undone during the lease.
-	IsStopping    bool `protobuf:"varint,7,opt,name=is_stopping,json=isStopping,proto3" json:"is_stopping,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	IsStopping       bool            `protobuf:"varint,7,opt,name=is_stopping,json=isStopping,proto3" json:"is_stopping,omitempty"`
+	AcceptsStandbys  bool            `protobuf:"varint,8,opt,name=accepts_standbys,json=acceptsStandbys,proto3" json:"accepts_standbys,omitempty"`   // it prepares the partitions in ClaimPartitionsResponse.standby
+	PreparedStandbys []*PartitionSet `protobuf:"bytes,9,rep,name=prepared_standbys,json=preparedStandbys,proto3" json:"prepared_standbys,omitempty"` // they are not listed in `ready`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *NodeProgress) Reset() {
@@ -567,6 +578,82 @@ func (x *NodeProgress) GetIsStopping() bool {
 	return false
 }
 
+func (x *NodeProgress) GetAcceptsStandbys() bool {
+	if x != nil {
+		return x.AcceptsStandbys
+	}
+	return false
+}
+
+func (x *NodeProgress) GetPreparedStandbys() []*PartitionSet {
+	if x != nil {
+		return x.PreparedStandbys
+	}
+	return nil
+}
+
+// The work that a node has done for its claims. One unit is about one request. The totals only grow,
+// so lost and repeated calls do no harm.
+type LoadReport struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	ClockMs       int64                  `protobuf:"varint,1,opt,name=clock_ms,json=clockMs,proto3" json:"clock_ms,omitempty"` // a monotonic clock of the node, when it read the totals
+	Tokens        []int64                `protobuf:"varint,2,rep,packed,name=tokens,proto3" json:"tokens,omitempty"`           // of held claims; the total of an omitted one is 0
+	Totals        []float64              `protobuf:"fixed64,3,rep,packed,name=totals,proto3" json:"totals,omitempty"`          // one for each token, since the claim was granted
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LoadReport) Reset() {
+	*x = LoadReport{}
+	mi := &file_kvorum_v1_broker_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LoadReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LoadReport) ProtoMessage() {}
+
+func (x *LoadReport) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_broker_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LoadReport.ProtoReflect.Descriptor instead.
+func (*LoadReport) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *LoadReport) GetClockMs() int64 {
+	if x != nil {
+		return x.ClockMs
+	}
+	return 0
+}
+
+func (x *LoadReport) GetTokens() []int64 {
+	if x != nil {
+		return x.Tokens
+	}
+	return nil
+}
+
+func (x *LoadReport) GetTotals() []float64 {
+	if x != nil {
+		return x.Totals
+	}
+	return nil
+}
+
 type ClaimPartitionsRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId   string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
@@ -585,14 +672,23 @@ type ClaimPartitionsRequest struct {
 	DeclinedTokens []int64       `protobuf:"varint,8,rep,packed,name=declined_tokens,json=declinedTokens,proto3" json:"declined_tokens,omitempty"`
 	Options        *WriteOptions `protobuf:"bytes,9,opt,name=options,proto3" json:"options,omitempty"` // must be empty
 	// If it is absent, every claim counts as open, and the broker as ready for every move.
-	Progress      *NodeProgress `protobuf:"bytes,10,opt,name=progress,proto3" json:"progress,omitempty"`
+	Progress *NodeProgress `protobuf:"bytes,10,opt,name=progress,proto3" json:"progress,omitempty"`
+	// The node's size relative to the other nodes of its topics, from 0.001 to 1,000,000. It is never a
+	// limit. If it is 0, the node counts as the mean of the others. Below metadata.version 10, it is
+	// ignored.
+	Capacity float64     `protobuf:"fixed64,11,opt,name=capacity,proto3" json:"capacity,omitempty"`
+	Load     *LoadReport `protobuf:"bytes,12,opt,name=load,proto3" json:"load,omitempty"` // if it is absent, the loads of the node's partitions are unknown
+	// Reports that the process has exited, which ends its lease at once. Only a witness on the node's
+	// machine can know this. Send no topics, no held tokens, and the highest possible `highest_token`.
+	// The call has no effect if the node took over a partition from a crashed one less than a lease ago.
+	HasExited     bool `protobuf:"varint,13,opt,name=has_exited,json=hasExited,proto3" json:"has_exited,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ClaimPartitionsRequest) Reset() {
 	*x = ClaimPartitionsRequest{}
-	mi := &file_kvorum_v1_broker_proto_msgTypes[7]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -604,7 +700,7 @@ func (x *ClaimPartitionsRequest) String() string {
 func (*ClaimPartitionsRequest) ProtoMessage() {}
 
 func (x *ClaimPartitionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_broker_proto_msgTypes[7]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -617,7 +713,7 @@ func (x *ClaimPartitionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimPartitionsRequest.ProtoReflect.Descriptor instead.
 func (*ClaimPartitionsRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{7}
+	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ClaimPartitionsRequest) GetClusterId() string {
@@ -690,6 +786,27 @@ func (x *ClaimPartitionsRequest) GetProgress() *NodeProgress {
 	return nil
 }
 
+func (x *ClaimPartitionsRequest) GetCapacity() float64 {
+	if x != nil {
+		return x.Capacity
+	}
+	return 0
+}
+
+func (x *ClaimPartitionsRequest) GetLoad() *LoadReport {
+	if x != nil {
+		return x.Load
+	}
+	return nil
+}
+
+func (x *ClaimPartitionsRequest) GetHasExited() bool {
+	if x != nil {
+		return x.HasExited
+	}
+	return false
+}
+
 type ClaimPartitionsResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Header  *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
@@ -710,15 +827,18 @@ type ClaimPartitionsResponse struct {
 	IsFenced      bool `protobuf:"varint,8,opt,name=is_fenced,json=isFenced,proto3" json:"is_fenced,omitempty"` // the broker keeps its claims, but gets no new ones
 	// True if the node has opened a partition, or there is none that it could try, until it declines
 	// one. Controllers up to release 0.4 omit it.
-	IsProven      *bool `protobuf:"varint,9,opt,name=is_proven,json=isProven,proto3,oneof" json:"is_proven,omitempty"`
-	IsFailing     bool  `protobuf:"varint,10,opt,name=is_failing,json=isFailing,proto3" json:"is_failing,omitempty"` // the node serves nothing, and has declined the last partition that it tried
+	IsProven  *bool `protobuf:"varint,9,opt,name=is_proven,json=isProven,proto3,oneof" json:"is_proven,omitempty"`
+	IsFailing bool  `protobuf:"varint,10,opt,name=is_failing,json=isFailing,proto3" json:"is_failing,omitempty"` // the node serves nothing, and has declined the last partition that it tried
+	// All partitions that the node gets if their owners fail. It prepares them after those in `incoming`,
+	// and keeps them prepared. Set only if the request has `accepts_standbys`.
+	Standby       []*PartitionSet `protobuf:"bytes,11,rep,name=standby,proto3" json:"standby,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ClaimPartitionsResponse) Reset() {
 	*x = ClaimPartitionsResponse{}
-	mi := &file_kvorum_v1_broker_proto_msgTypes[8]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -730,7 +850,7 @@ func (x *ClaimPartitionsResponse) String() string {
 func (*ClaimPartitionsResponse) ProtoMessage() {}
 
 func (x *ClaimPartitionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_broker_proto_msgTypes[8]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -743,7 +863,7 @@ func (x *ClaimPartitionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimPartitionsResponse.ProtoReflect.Descriptor instead.
 func (*ClaimPartitionsResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{8}
+	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ClaimPartitionsResponse) GetHeader() *ResponseHeader {
@@ -816,6 +936,13 @@ func (x *ClaimPartitionsResponse) GetIsFailing() bool {
 	return false
 }
 
+func (x *ClaimPartitionsResponse) GetStandby() []*PartitionSet {
+	if x != nil {
+		return x.Standby
+	}
+	return nil
+}
+
 // The end of one replica's log, which recovery compares (KIP-966).
 type PartitionLogEnd struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -829,7 +956,7 @@ type PartitionLogEnd struct {
 
 func (x *PartitionLogEnd) Reset() {
 	*x = PartitionLogEnd{}
-	mi := &file_kvorum_v1_broker_proto_msgTypes[9]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -841,7 +968,7 @@ func (x *PartitionLogEnd) String() string {
 func (*PartitionLogEnd) ProtoMessage() {}
 
 func (x *PartitionLogEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_broker_proto_msgTypes[9]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -854,7 +981,7 @@ func (x *PartitionLogEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartitionLogEnd.ProtoReflect.Descriptor instead.
 func (*PartitionLogEnd) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{9}
+	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *PartitionLogEnd) GetTopicId() []byte {
@@ -908,7 +1035,7 @@ type HeartbeatRequest struct {
 
 func (x *HeartbeatRequest) Reset() {
 	*x = HeartbeatRequest{}
-	mi := &file_kvorum_v1_broker_proto_msgTypes[10]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -920,7 +1047,7 @@ func (x *HeartbeatRequest) String() string {
 func (*HeartbeatRequest) ProtoMessage() {}
 
 func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_broker_proto_msgTypes[10]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -933,7 +1060,7 @@ func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatRequest.ProtoReflect.Descriptor instead.
 func (*HeartbeatRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{10}
+	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *HeartbeatRequest) GetClusterId() string {
@@ -1026,7 +1153,7 @@ type HeartbeatResponse struct {
 
 func (x *HeartbeatResponse) Reset() {
 	*x = HeartbeatResponse{}
-	mi := &file_kvorum_v1_broker_proto_msgTypes[11]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1038,7 +1165,7 @@ func (x *HeartbeatResponse) String() string {
 func (*HeartbeatResponse) ProtoMessage() {}
 
 func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_broker_proto_msgTypes[11]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1051,7 +1178,7 @@ func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatResponse.ProtoReflect.Descriptor instead.
 func (*HeartbeatResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{11}
+	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *HeartbeatResponse) GetHeader() *ResponseHeader {
@@ -1116,7 +1243,7 @@ type AcknowledgeMetadataRequest struct {
 
 func (x *AcknowledgeMetadataRequest) Reset() {
 	*x = AcknowledgeMetadataRequest{}
-	mi := &file_kvorum_v1_broker_proto_msgTypes[12]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1128,7 +1255,7 @@ func (x *AcknowledgeMetadataRequest) String() string {
 func (*AcknowledgeMetadataRequest) ProtoMessage() {}
 
 func (x *AcknowledgeMetadataRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_broker_proto_msgTypes[12]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1141,7 +1268,7 @@ func (x *AcknowledgeMetadataRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcknowledgeMetadataRequest.ProtoReflect.Descriptor instead.
 func (*AcknowledgeMetadataRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{12}
+	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *AcknowledgeMetadataRequest) GetClusterId() string {
@@ -1188,7 +1315,7 @@ type AcknowledgeMetadataResponse struct {
 
 func (x *AcknowledgeMetadataResponse) Reset() {
 	*x = AcknowledgeMetadataResponse{}
-	mi := &file_kvorum_v1_broker_proto_msgTypes[13]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1200,7 +1327,7 @@ func (x *AcknowledgeMetadataResponse) String() string {
 func (*AcknowledgeMetadataResponse) ProtoMessage() {}
 
 func (x *AcknowledgeMetadataResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_broker_proto_msgTypes[13]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1213,7 +1340,7 @@ func (x *AcknowledgeMetadataResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcknowledgeMetadataResponse.ProtoReflect.Descriptor instead.
 func (*AcknowledgeMetadataResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{13}
+	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *AcknowledgeMetadataResponse) GetHeader() *ResponseHeader {
@@ -1234,7 +1361,7 @@ type UnregisterBrokerRequest struct {
 
 func (x *UnregisterBrokerRequest) Reset() {
 	*x = UnregisterBrokerRequest{}
-	mi := &file_kvorum_v1_broker_proto_msgTypes[14]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1246,7 +1373,7 @@ func (x *UnregisterBrokerRequest) String() string {
 func (*UnregisterBrokerRequest) ProtoMessage() {}
 
 func (x *UnregisterBrokerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_broker_proto_msgTypes[14]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1259,7 +1386,7 @@ func (x *UnregisterBrokerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnregisterBrokerRequest.ProtoReflect.Descriptor instead.
 func (*UnregisterBrokerRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{14}
+	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *UnregisterBrokerRequest) GetClusterId() string {
@@ -1292,7 +1419,7 @@ type UnregisterBrokerResponse struct {
 
 func (x *UnregisterBrokerResponse) Reset() {
 	*x = UnregisterBrokerResponse{}
-	mi := &file_kvorum_v1_broker_proto_msgTypes[15]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1304,7 +1431,7 @@ func (x *UnregisterBrokerResponse) String() string {
 func (*UnregisterBrokerResponse) ProtoMessage() {}
 
 func (x *UnregisterBrokerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_broker_proto_msgTypes[15]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1317,7 +1444,7 @@ func (x *UnregisterBrokerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnregisterBrokerResponse.ProtoReflect.Descriptor instead.
 func (*UnregisterBrokerResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{15}
+	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *UnregisterBrokerResponse) GetHeader() *ResponseHeader {
@@ -1341,7 +1468,7 @@ type DrainBrokerRequest struct {
 
 func (x *DrainBrokerRequest) Reset() {
 	*x = DrainBrokerRequest{}
-	mi := &file_kvorum_v1_broker_proto_msgTypes[16]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1353,7 +1480,7 @@ func (x *DrainBrokerRequest) String() string {
 func (*DrainBrokerRequest) ProtoMessage() {}
 
 func (x *DrainBrokerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_broker_proto_msgTypes[16]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1366,7 +1493,7 @@ func (x *DrainBrokerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainBrokerRequest.ProtoReflect.Descriptor instead.
 func (*DrainBrokerRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{16}
+	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *DrainBrokerRequest) GetClusterId() string {
@@ -1415,7 +1542,7 @@ type DrainBrokerResponse struct {
 
 func (x *DrainBrokerResponse) Reset() {
 	*x = DrainBrokerResponse{}
-	mi := &file_kvorum_v1_broker_proto_msgTypes[17]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1427,7 +1554,7 @@ func (x *DrainBrokerResponse) String() string {
 func (*DrainBrokerResponse) ProtoMessage() {}
 
 func (x *DrainBrokerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_broker_proto_msgTypes[17]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1440,7 +1567,7 @@ func (x *DrainBrokerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainBrokerResponse.ProtoReflect.Descriptor instead.
 func (*DrainBrokerResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{17}
+	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DrainBrokerResponse) GetHeader() *ResponseHeader {
@@ -1475,7 +1602,7 @@ type UndrainBrokerRequest struct {
 
 func (x *UndrainBrokerRequest) Reset() {
 	*x = UndrainBrokerRequest{}
-	mi := &file_kvorum_v1_broker_proto_msgTypes[18]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1487,7 +1614,7 @@ func (x *UndrainBrokerRequest) String() string {
 func (*UndrainBrokerRequest) ProtoMessage() {}
 
 func (x *UndrainBrokerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_broker_proto_msgTypes[18]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1500,7 +1627,7 @@ func (x *UndrainBrokerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndrainBrokerRequest.ProtoReflect.Descriptor instead.
 func (*UndrainBrokerRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{18}
+	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *UndrainBrokerRequest) GetClusterId() string {
@@ -1533,7 +1660,7 @@ type UndrainBrokerResponse struct {
 
 func (x *UndrainBrokerResponse) Reset() {
 	*x = UndrainBrokerResponse{}
-	mi := &file_kvorum_v1_broker_proto_msgTypes[19]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1545,7 +1672,7 @@ func (x *UndrainBrokerResponse) String() string {
 func (*UndrainBrokerResponse) ProtoMessage() {}
 
 func (x *UndrainBrokerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_broker_proto_msgTypes[19]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1558,7 +1685,7 @@ func (x *UndrainBrokerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndrainBrokerResponse.ProtoReflect.Descriptor instead.
 func (*UndrainBrokerResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{19}
+	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *UndrainBrokerResponse) GetHeader() *ResponseHeader {
@@ -1579,7 +1706,7 @@ type GetBrokerRequest struct {
 
 func (x *GetBrokerRequest) Reset() {
 	*x = GetBrokerRequest{}
-	mi := &file_kvorum_v1_broker_proto_msgTypes[20]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1591,7 +1718,7 @@ func (x *GetBrokerRequest) String() string {
 func (*GetBrokerRequest) ProtoMessage() {}
 
 func (x *GetBrokerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_broker_proto_msgTypes[20]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1604,7 +1731,7 @@ func (x *GetBrokerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBrokerRequest.ProtoReflect.Descriptor instead.
 func (*GetBrokerRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{20}
+	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *GetBrokerRequest) GetClusterId() string {
@@ -1638,7 +1765,7 @@ type GetBrokerResponse struct {
 
 func (x *GetBrokerResponse) Reset() {
 	*x = GetBrokerResponse{}
-	mi := &file_kvorum_v1_broker_proto_msgTypes[21]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1650,7 +1777,7 @@ func (x *GetBrokerResponse) String() string {
 func (*GetBrokerResponse) ProtoMessage() {}
 
 func (x *GetBrokerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_broker_proto_msgTypes[21]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1663,7 +1790,7 @@ func (x *GetBrokerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBrokerResponse.ProtoReflect.Descriptor instead.
 func (*GetBrokerResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{21}
+	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *GetBrokerResponse) GetHeader() *ResponseHeader {
@@ -1691,7 +1818,7 @@ type ListBrokersRequest struct {
 
 func (x *ListBrokersRequest) Reset() {
 	*x = ListBrokersRequest{}
-	mi := &file_kvorum_v1_broker_proto_msgTypes[22]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1703,7 +1830,7 @@ func (x *ListBrokersRequest) String() string {
 func (*ListBrokersRequest) ProtoMessage() {}
 
 func (x *ListBrokersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_broker_proto_msgTypes[22]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1716,7 +1843,7 @@ func (x *ListBrokersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBrokersRequest.ProtoReflect.Descriptor instead.
 func (*ListBrokersRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{22}
+	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ListBrokersRequest) GetClusterId() string {
@@ -1777,7 +1904,7 @@ type BrokerInfo struct {
 
 func (x *BrokerInfo) Reset() {
 	*x = BrokerInfo{}
-	mi := &file_kvorum_v1_broker_proto_msgTypes[23]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1789,7 +1916,7 @@ func (x *BrokerInfo) String() string {
 func (*BrokerInfo) ProtoMessage() {}
 
 func (x *BrokerInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_broker_proto_msgTypes[23]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1802,7 +1929,7 @@ func (x *BrokerInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BrokerInfo.ProtoReflect.Descriptor instead.
 func (*BrokerInfo) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{23}
+	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *BrokerInfo) GetBrokerId() int32 {
@@ -1984,7 +2111,7 @@ type ListBrokersResponse struct {
 
 func (x *ListBrokersResponse) Reset() {
 	*x = ListBrokersResponse{}
-	mi := &file_kvorum_v1_broker_proto_msgTypes[24]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1996,7 +2123,7 @@ func (x *ListBrokersResponse) String() string {
 func (*ListBrokersResponse) ProtoMessage() {}
 
 func (x *ListBrokersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_broker_proto_msgTypes[24]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2009,7 +2136,7 @@ func (x *ListBrokersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBrokersResponse.ProtoReflect.Descriptor instead.
 func (*ListBrokersResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{24}
+	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ListBrokersResponse) GetHeader() *ResponseHeader {
@@ -2043,7 +2170,7 @@ type AcknowledgeMetadataRequest_Rejected struct {
 
 func (x *AcknowledgeMetadataRequest_Rejected) Reset() {
 	*x = AcknowledgeMetadataRequest_Rejected{}
-	mi := &file_kvorum_v1_broker_proto_msgTypes[25]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2055,7 +2182,7 @@ func (x *AcknowledgeMetadataRequest_Rejected) String() string {
 func (*AcknowledgeMetadataRequest_Rejected) ProtoMessage() {}
 
 func (x *AcknowledgeMetadataRequest_Rejected) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_broker_proto_msgTypes[25]
+	mi := &file_kvorum_v1_broker_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2068,7 +2195,7 @@ func (x *AcknowledgeMetadataRequest_Rejected) ProtoReflect() protoreflect.Messag
 
 // Deprecated: Use AcknowledgeMetadataRequest_Rejected.ProtoReflect.Descriptor instead.
 func (*AcknowledgeMetadataRequest_Rejected) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{12, 0}
+	return file_kvorum_v1_broker_proto_rawDescGZIP(), []int{13, 0}
 }
 
 func (x *AcknowledgeMetadataRequest_Rejected) GetOffset() int64 {
@@ -2089,7 +2216,7 @@ var File_kvorum_v1_broker_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_broker_proto_rawDesc = "" +
 	"\n" +
-	"\x16kvorum/v1/broker.proto\x12\tkvorum.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\"\xec\x03\n" +
+	"\x16kvorum/v1/broker.proto\x12\tkvorum.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\"\x88\x04\n" +
 	"\x15RegisterBrokerRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x1b\n" +
@@ -2103,7 +2230,8 @@ const file_kvorum_v1_broker_proto_rawDesc = "" +
 	"\bfeatures\x18\x14 \x03(\v2\x1b.kvorum.v1.SupportedFeatureR\bfeatures\x12\x16\n" +
 	"\x06topics\x18\x15 \x03(\tR\x06topics\x12\x12\n" +
 	"\x04name\x18\x16 \x01(\tR\x04name\x12B\n" +
-	"\x0fephemeral_lease\x18\x17 \x01(\v2\x19.google.protobuf.DurationR\x0eephemeralLease\"\x91\x01\n" +
+	"\x0fephemeral_lease\x18\x17 \x01(\v2\x19.google.protobuf.DurationR\x0eephemeralLease\x12\x1a\n" +
+	"\bcapacity\x18\x18 \x01(\x01R\bcapacity\"\x91\x01\n" +
 	"\x16RegisterBrokerResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12!\n" +
 	"\fbroker_epoch\x18\x02 \x01(\x03R\vbrokerEpoch\x12!\n" +
@@ -2124,7 +2252,7 @@ const file_kvorum_v1_broker_proto_rawDesc = "" +
 	"\fPartitionSet\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12'\n" +
 	"\x0fpartition_count\x18\x02 \x01(\x05R\x0epartitionCount\x12+\n" +
-	"\x11partition_indexes\x18\x03 \x03(\x05R\x10partitionIndexes\"\xa7\x02\n" +
+	"\x11partition_indexes\x18\x03 \x03(\x05R\x10partitionIndexes\"\x98\x03\n" +
 	"\fNodeProgress\x12%\n" +
 	"\x0eopening_tokens\x18\x01 \x03(\x03R\ropeningTokens\x12%\n" +
 	"\x0eclosing_tokens\x18\x02 \x03(\x03R\rclosingTokens\x12%\n" +
@@ -2134,7 +2262,14 @@ const file_kvorum_v1_broker_proto_rawDesc = "" +
 	"\x05ready\x18\x05 \x03(\v2\x17.kvorum.v1.PartitionSetR\x05ready\x123\n" +
 	"\bdeclined\x18\x06 \x03(\v2\x17.kvorum.v1.PartitionSetR\bdeclined\x12\x1f\n" +
 	"\vis_stopping\x18\a \x01(\bR\n" +
-	"isStopping\"\x97\x03\n" +
+	"isStopping\x12)\n" +
+	"\x10accepts_standbys\x18\b \x01(\bR\x0facceptsStandbys\x12D\n" +
+	"\x11prepared_standbys\x18\t \x03(\v2\x17.kvorum.v1.PartitionSetR\x10preparedStandbys\"W\n" +
+	"\n" +
+	"LoadReport\x12\x19\n" +
+	"\bclock_ms\x18\x01 \x01(\x03R\aclockMs\x12\x16\n" +
+	"\x06tokens\x18\x02 \x03(\x03R\x06tokens\x12\x16\n" +
+	"\x06totals\x18\x03 \x03(\x01R\x06totals\"\xfd\x03\n" +
 	"\x16ClaimPartitionsRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x1b\n" +
@@ -2148,7 +2283,11 @@ const file_kvorum_v1_broker_proto_rawDesc = "" +
 	"\x0fdeclined_tokens\x18\b \x03(\x03R\x0edeclinedTokens\x121\n" +
 	"\aoptions\x18\t \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\x123\n" +
 	"\bprogress\x18\n" +
-	" \x01(\v2\x17.kvorum.v1.NodeProgressR\bprogress\"\xbb\x03\n" +
+	" \x01(\v2\x17.kvorum.v1.NodeProgressR\bprogress\x12\x1a\n" +
+	"\bcapacity\x18\v \x01(\x01R\bcapacity\x12)\n" +
+	"\x04load\x18\f \x01(\v2\x15.kvorum.v1.LoadReportR\x04load\x12\x1d\n" +
+	"\n" +
+	"has_exited\x18\r \x01(\bR\thasExited\"\xee\x03\n" +
 	"\x17ClaimPartitionsResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x123\n" +
 	"\agranted\x18\x02 \x03(\v2\x19.kvorum.v1.PartitionClaimR\agranted\x12%\n" +
@@ -2162,7 +2301,8 @@ const file_kvorum_v1_broker_proto_rawDesc = "" +
 	"\tis_proven\x18\t \x01(\bH\x00R\bisProven\x88\x01\x01\x12\x1d\n" +
 	"\n" +
 	"is_failing\x18\n" +
-	" \x01(\bR\tisFailingB\f\n" +
+	" \x01(\bR\tisFailing\x121\n" +
+	"\astandby\x18\v \x03(\v2\x17.kvorum.v1.PartitionSetR\astandbyB\f\n" +
 	"\n" +
 	"_is_proven\"\x9e\x01\n" +
 	"\x0fPartitionLogEnd\x12\x19\n" +
@@ -2301,7 +2441,7 @@ func file_kvorum_v1_broker_proto_rawDescGZIP() []byte {
 	return file_kvorum_v1_broker_proto_rawDescData
 }
 
-var file_kvorum_v1_broker_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_kvorum_v1_broker_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_kvorum_v1_broker_proto_goTypes = []any{
 	(*RegisterBrokerRequest)(nil),               // 0: kvorum.v1.RegisterBrokerRequest
 	(*RegisterBrokerResponse)(nil),              // 1: kvorum.v1.RegisterBrokerResponse
@@ -2310,95 +2450,99 @@ var file_kvorum_v1_broker_proto_goTypes = []any{
 	(*PartitionClaim)(nil),                      // 4: kvorum.v1.PartitionClaim
 	(*PartitionSet)(nil),                        // 5: kvorum.v1.PartitionSet
 	(*NodeProgress)(nil),                        // 6: kvorum.v1.NodeProgress
-	(*ClaimPartitionsRequest)(nil),              // 7: kvorum.v1.ClaimPartitionsRequest
-	(*ClaimPartitionsResponse)(nil),             // 8: kvorum.v1.ClaimPartitionsResponse
-	(*PartitionLogEnd)(nil),                     // 9: kvorum.v1.PartitionLogEnd
-	(*HeartbeatRequest)(nil),                    // 10: kvorum.v1.HeartbeatRequest
-	(*HeartbeatResponse)(nil),                   // 11: kvorum.v1.HeartbeatResponse
-	(*AcknowledgeMetadataRequest)(nil),          // 12: kvorum.v1.AcknowledgeMetadataRequest
-	(*AcknowledgeMetadataResponse)(nil),         // 13: kvorum.v1.AcknowledgeMetadataResponse
-	(*UnregisterBrokerRequest)(nil),             // 14: kvorum.v1.UnregisterBrokerRequest
-	(*UnregisterBrokerResponse)(nil),            // 15: kvorum.v1.UnregisterBrokerResponse
-	(*DrainBrokerRequest)(nil),                  // 16: kvorum.v1.DrainBrokerRequest
-	(*DrainBrokerResponse)(nil),                 // 17: kvorum.v1.DrainBrokerResponse
-	(*UndrainBrokerRequest)(nil),                // 18: kvorum.v1.UndrainBrokerRequest
-	(*UndrainBrokerResponse)(nil),               // 19: kvorum.v1.UndrainBrokerResponse
-	(*GetBrokerRequest)(nil),                    // 20: kvorum.v1.GetBrokerRequest
-	(*GetBrokerResponse)(nil),                   // 21: kvorum.v1.GetBrokerResponse
-	(*ListBrokersRequest)(nil),                  // 22: kvorum.v1.ListBrokersRequest
-	(*BrokerInfo)(nil),                          // 23: kvorum.v1.BrokerInfo
-	(*ListBrokersResponse)(nil),                 // 24: kvorum.v1.ListBrokersResponse
-	(*AcknowledgeMetadataRequest_Rejected)(nil), // 25: kvorum.v1.AcknowledgeMetadataRequest.Rejected
-	(*Endpoint)(nil),                            // 26: kvorum.v1.Endpoint
-	(*WriteOptions)(nil),                        // 27: kvorum.v1.WriteOptions
-	(*SupportedFeature)(nil),                    // 28: kvorum.v1.SupportedFeature
-	(*durationpb.Duration)(nil),                 // 29: google.protobuf.Duration
-	(*ResponseHeader)(nil),                      // 30: kvorum.v1.ResponseHeader
-	(*LogDirList)(nil),                          // 31: kvorum.v1.LogDirList
-	(*ReadOptions)(nil),                         // 32: kvorum.v1.ReadOptions
-	(*PageRequest)(nil),                         // 33: kvorum.v1.PageRequest
-	(*PageResponse)(nil),                        // 34: kvorum.v1.PageResponse
+	(*LoadReport)(nil),                          // 7: kvorum.v1.LoadReport
+	(*ClaimPartitionsRequest)(nil),              // 8: kvorum.v1.ClaimPartitionsRequest
+	(*ClaimPartitionsResponse)(nil),             // 9: kvorum.v1.ClaimPartitionsResponse
+	(*PartitionLogEnd)(nil),                     // 10: kvorum.v1.PartitionLogEnd
+	(*HeartbeatRequest)(nil),                    // 11: kvorum.v1.HeartbeatRequest
+	(*HeartbeatResponse)(nil),                   // 12: kvorum.v1.HeartbeatResponse
+	(*AcknowledgeMetadataRequest)(nil),          // 13: kvorum.v1.AcknowledgeMetadataRequest
+	(*AcknowledgeMetadataResponse)(nil),         // 14: kvorum.v1.AcknowledgeMetadataResponse
+	(*UnregisterBrokerRequest)(nil),             // 15: kvorum.v1.UnregisterBrokerRequest
+	(*UnregisterBrokerResponse)(nil),            // 16: kvorum.v1.UnregisterBrokerResponse
+	(*DrainBrokerRequest)(nil),                  // 17: kvorum.v1.DrainBrokerRequest
+	(*DrainBrokerResponse)(nil),                 // 18: kvorum.v1.DrainBrokerResponse
+	(*UndrainBrokerRequest)(nil),                // 19: kvorum.v1.UndrainBrokerRequest
+	(*UndrainBrokerResponse)(nil),               // 20: kvorum.v1.UndrainBrokerResponse
+	(*GetBrokerRequest)(nil),                    // 21: kvorum.v1.GetBrokerRequest
+	(*GetBrokerResponse)(nil),                   // 22: kvorum.v1.GetBrokerResponse
+	(*ListBrokersRequest)(nil),                  // 23: kvorum.v1.ListBrokersRequest
+	(*BrokerInfo)(nil),                          // 24: kvorum.v1.BrokerInfo
+	(*ListBrokersResponse)(nil),                 // 25: kvorum.v1.ListBrokersResponse
+	(*AcknowledgeMetadataRequest_Rejected)(nil), // 26: kvorum.v1.AcknowledgeMetadataRequest.Rejected
+	(*Endpoint)(nil),                            // 27: kvorum.v1.Endpoint
+	(*WriteOptions)(nil),                        // 28: kvorum.v1.WriteOptions
+	(*SupportedFeature)(nil),                    // 29: kvorum.v1.SupportedFeature
+	(*durationpb.Duration)(nil),                 // 30: google.protobuf.Duration
+	(*ResponseHeader)(nil),                      // 31: kvorum.v1.ResponseHeader
+	(*LogDirList)(nil),                          // 32: kvorum.v1.LogDirList
+	(*ReadOptions)(nil),                         // 33: kvorum.v1.ReadOptions
+	(*PageRequest)(nil),                         // 34: kvorum.v1.PageRequest
+	(*PageResponse)(nil),                        // 35: kvorum.v1.PageResponse
 }
 var file_kvorum_v1_broker_proto_depIdxs = []int32{
-	26, // 0: kvorum.v1.RegisterBrokerRequest.endpoints:type_name -> kvorum.v1.Endpoint
-	27, // 1: kvorum.v1.RegisterBrokerRequest.options:type_name -> kvorum.v1.WriteOptions
-	28, // 2: kvorum.v1.RegisterBrokerRequest.features:type_name -> kvorum.v1.SupportedFeature
-	29, // 3: kvorum.v1.RegisterBrokerRequest.ephemeral_lease:type_name -> google.protobuf.Duration
-	30, // 4: kvorum.v1.RegisterBrokerResponse.header:type_name -> kvorum.v1.ResponseHeader
-	30, // 5: kvorum.v1.HoldSessionResponse.header:type_name -> kvorum.v1.ResponseHeader
+	27, // 0: kvorum.v1.RegisterBrokerRequest.endpoints:type_name -> kvorum.v1.Endpoint
+	28, // 1: kvorum.v1.RegisterBrokerRequest.options:type_name -> kvorum.v1.WriteOptions
+	29, // 2: kvorum.v1.RegisterBrokerRequest.features:type_name -> kvorum.v1.SupportedFeature
+	30, // 3: kvorum.v1.RegisterBrokerRequest.ephemeral_lease:type_name -> google.protobuf.Duration
+	31, // 4: kvorum.v1.RegisterBrokerResponse.header:type_name -> kvorum.v1.ResponseHeader
+	31, // 5: kvorum.v1.HoldSessionResponse.header:type_name -> kvorum.v1.ResponseHeader
 	5,  // 6: kvorum.v1.NodeProgress.ready:type_name -> kvorum.v1.PartitionSet
 	5,  // 7: kvorum.v1.NodeProgress.declined:type_name -> kvorum.v1.PartitionSet
-	29, // 8: kvorum.v1.ClaimPartitionsRequest.lease:type_name -> google.protobuf.Duration
-	27, // 9: kvorum.v1.ClaimPartitionsRequest.options:type_name -> kvorum.v1.WriteOptions
-	6,  // 10: kvorum.v1.ClaimPartitionsRequest.progress:type_name -> kvorum.v1.NodeProgress
-	30, // 11: kvorum.v1.ClaimPartitionsResponse.header:type_name -> kvorum.v1.ResponseHeader
-	4,  // 12: kvorum.v1.ClaimPartitionsResponse.granted:type_name -> kvorum.v1.PartitionClaim
-	5,  // 13: kvorum.v1.ClaimPartitionsResponse.incoming:type_name -> kvorum.v1.PartitionSet
-	9,  // 14: kvorum.v1.HeartbeatRequest.log_ends:type_name -> kvorum.v1.PartitionLogEnd
-	31, // 15: kvorum.v1.HeartbeatRequest.cordoned_log_dirs:type_name -> kvorum.v1.LogDirList
-	30, // 16: kvorum.v1.HeartbeatResponse.header:type_name -> kvorum.v1.ResponseHeader
-	25, // 17: kvorum.v1.AcknowledgeMetadataRequest.rejected:type_name -> kvorum.v1.AcknowledgeMetadataRequest.Rejected
-	30, // 18: kvorum.v1.AcknowledgeMetadataResponse.header:type_name -> kvorum.v1.ResponseHeader
-	27, // 19: kvorum.v1.UnregisterBrokerRequest.options:type_name -> kvorum.v1.WriteOptions
-	30, // 20: kvorum.v1.UnregisterBrokerResponse.header:type_name -> kvorum.v1.ResponseHeader
-	27, // 21: kvorum.v1.DrainBrokerRequest.options:type_name -> kvorum.v1.WriteOptions
-	30, // 22: kvorum.v1.DrainBrokerResponse.header:type_name -> kvorum.v1.ResponseHeader
-	27, // 23: kvorum.v1.UndrainBrokerRequest.options:type_name -> kvorum.v1.WriteOptions
-	30, // 24: kvorum.v1.UndrainBrokerResponse.header:type_name -> kvorum.v1.ResponseHeader
-	32, // 25: kvorum.v1.GetBrokerRequest.options:type_name -> kvorum.v1.ReadOptions
-	30, // 26: kvorum.v1.GetBrokerResponse.header:type_name -> kvorum.v1.ResponseHeader
-	23, // 27: kvorum.v1.GetBrokerResponse.broker:type_name -> kvorum.v1.BrokerInfo
-	32, // 28: kvorum.v1.ListBrokersRequest.options:type_name -> kvorum.v1.ReadOptions
-	33, // 29: kvorum.v1.ListBrokersRequest.page:type_name -> kvorum.v1.PageRequest
-	26, // 30: kvorum.v1.BrokerInfo.endpoints:type_name -> kvorum.v1.Endpoint
-	30, // 31: kvorum.v1.ListBrokersResponse.header:type_name -> kvorum.v1.ResponseHeader
-	23, // 32: kvorum.v1.ListBrokersResponse.brokers:type_name -> kvorum.v1.BrokerInfo
-	34, // 33: kvorum.v1.ListBrokersResponse.page:type_name -> kvorum.v1.PageResponse
-	0,  // 34: kvorum.v1.BrokerService.RegisterBroker:input_type -> kvorum.v1.RegisterBrokerRequest
-	10, // 35: kvorum.v1.BrokerService.Heartbeat:input_type -> kvorum.v1.HeartbeatRequest
-	12, // 36: kvorum.v1.BrokerService.AcknowledgeMetadata:input_type -> kvorum.v1.AcknowledgeMetadataRequest
-	2,  // 37: kvorum.v1.BrokerService.HoldSession:input_type -> kvorum.v1.HoldSessionRequest
-	7,  // 38: kvorum.v1.BrokerService.ClaimPartitions:input_type -> kvorum.v1.ClaimPartitionsRequest
-	14, // 39: kvorum.v1.BrokerService.UnregisterBroker:input_type -> kvorum.v1.UnregisterBrokerRequest
-	16, // 40: kvorum.v1.BrokerService.DrainBroker:input_type -> kvorum.v1.DrainBrokerRequest
-	18, // 41: kvorum.v1.BrokerService.UndrainBroker:input_type -> kvorum.v1.UndrainBrokerRequest
-	20, // 42: kvorum.v1.BrokerService.GetBroker:input_type -> kvorum.v1.GetBrokerRequest
-	22, // 43: kvorum.v1.BrokerService.ListBrokers:input_type -> kvorum.v1.ListBrokersRequest
-	1,  // 44: kvorum.v1.BrokerService.RegisterBroker:output_type -> kvorum.v1.RegisterBrokerResponse
-	11, // 45: kvorum.v1.BrokerService.Heartbeat:output_type -> kvorum.v1.HeartbeatResponse
-	13, // 46: kvorum.v1.BrokerService.AcknowledgeMetadata:output_type -> kvorum.v1.AcknowledgeMetadataResponse
-	3,  // 47: kvorum.v1.BrokerService.HoldSession:output_type -> kvorum.v1.HoldSessionResponse
-	8,  // 48: kvorum.v1.BrokerService.ClaimPartitions:output_type -> kvorum.v1.ClaimPartitionsResponse
-	15, // 49: kvorum.v1.BrokerService.UnregisterBroker:output_type -> kvorum.v1.UnregisterBrokerResponse
-	17, // 50: kvorum.v1.BrokerService.DrainBroker:output_type -> kvorum.v1.DrainBrokerResponse
-	19, // 51: kvorum.v1.BrokerService.UndrainBroker:output_type -> kvorum.v1.UndrainBrokerResponse
-	21, // 52: kvorum.v1.BrokerService.GetBroker:output_type -> kvorum.v1.GetBrokerResponse
-	24, // 53: kvorum.v1.BrokerService.ListBrokers:output_type -> kvorum.v1.ListBrokersResponse
-	44, // [44:54] is the sub-list for method output_type
-	34, // [34:44] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	5,  // 8: kvorum.v1.NodeProgress.prepared_standbys:type_name -> kvorum.v1.PartitionSet
+	30, // 9: kvorum.v1.ClaimPartitionsRequest.lease:type_name -> google.protobuf.Duration
+	28, // 10: kvorum.v1.ClaimPartitionsRequest.options:type_name -> kvorum.v1.WriteOptions
+	6,  // 11: kvorum.v1.ClaimPartitionsRequest.progress:type_name -> kvorum.v1.NodeProgress
+	7,  // 12: kvorum.v1.ClaimPartitionsRequest.load:type_name -> kvorum.v1.LoadReport
+	31, // 13: kvorum.v1.ClaimPartitionsResponse.header:type_name -> kvorum.v1.ResponseHeader
+	4,  // 14: kvorum.v1.ClaimPartitionsResponse.granted:type_name -> kvorum.v1.PartitionClaim
+	5,  // 15: kvorum.v1.ClaimPartitionsResponse.incoming:type_name -> kvorum.v1.PartitionSet
+	5,  // 16: kvorum.v1.ClaimPartitionsResponse.standby:type_name -> kvorum.v1.PartitionSet
+	10, // 17: kvorum.v1.HeartbeatRequest.log_ends:type_name -> kvorum.v1.PartitionLogEnd
+	32, // 18: kvorum.v1.HeartbeatRequest.cordoned_log_dirs:type_name -> kvorum.v1.LogDirList
+	31, // 19: kvorum.v1.HeartbeatResponse.header:type_name -> kvorum.v1.ResponseHeader
+	26, // 20: kvorum.v1.AcknowledgeMetadataRequest.rejected:type_name -> kvorum.v1.AcknowledgeMetadataRequest.Rejected
+	31, // 21: kvorum.v1.AcknowledgeMetadataResponse.header:type_name -> kvorum.v1.ResponseHeader
+	28, // 22: kvorum.v1.UnregisterBrokerRequest.options:type_name -> kvorum.v1.WriteOptions
+	31, // 23: kvorum.v1.UnregisterBrokerResponse.header:type_name -> kvorum.v1.ResponseHeader
+	28, // 24: kvorum.v1.DrainBrokerRequest.options:type_name -> kvorum.v1.WriteOptions
+	31, // 25: kvorum.v1.DrainBrokerResponse.header:type_name -> kvorum.v1.ResponseHeader
+	28, // 26: kvorum.v1.UndrainBrokerRequest.options:type_name -> kvorum.v1.WriteOptions
+	31, // 27: kvorum.v1.UndrainBrokerResponse.header:type_name -> kvorum.v1.ResponseHeader
+	33, // 28: kvorum.v1.GetBrokerRequest.options:type_name -> kvorum.v1.ReadOptions
+	31, // 29: kvorum.v1.GetBrokerResponse.header:type_name -> kvorum.v1.ResponseHeader
+	24, // 30: kvorum.v1.GetBrokerResponse.broker:type_name -> kvorum.v1.BrokerInfo
+	33, // 31: kvorum.v1.ListBrokersRequest.options:type_name -> kvorum.v1.ReadOptions
+	34, // 32: kvorum.v1.ListBrokersRequest.page:type_name -> kvorum.v1.PageRequest
+	27, // 33: kvorum.v1.BrokerInfo.endpoints:type_name -> kvorum.v1.Endpoint
+	31, // 34: kvorum.v1.ListBrokersResponse.header:type_name -> kvorum.v1.ResponseHeader
+	24, // 35: kvorum.v1.ListBrokersResponse.brokers:type_name -> kvorum.v1.BrokerInfo
+	35, // 36: kvorum.v1.ListBrokersResponse.page:type_name -> kvorum.v1.PageResponse
+	0,  // 37: kvorum.v1.BrokerService.RegisterBroker:input_type -> kvorum.v1.RegisterBrokerRequest
+	11, // 38: kvorum.v1.BrokerService.Heartbeat:input_type -> kvorum.v1.HeartbeatRequest
+	13, // 39: kvorum.v1.BrokerService.AcknowledgeMetadata:input_type -> kvorum.v1.AcknowledgeMetadataRequest
+	2,  // 40: kvorum.v1.BrokerService.HoldSession:input_type -> kvorum.v1.HoldSessionRequest
+	8,  // 41: kvorum.v1.BrokerService.ClaimPartitions:input_type -> kvorum.v1.ClaimPartitionsRequest
+	15, // 42: kvorum.v1.BrokerService.UnregisterBroker:input_type -> kvorum.v1.UnregisterBrokerRequest
+	17, // 43: kvorum.v1.BrokerService.DrainBroker:input_type -> kvorum.v1.DrainBrokerRequest
+	19, // 44: kvorum.v1.BrokerService.UndrainBroker:input_type -> kvorum.v1.UndrainBrokerRequest
+	21, // 45: kvorum.v1.BrokerService.GetBroker:input_type -> kvorum.v1.GetBrokerRequest
+	23, // 46: kvorum.v1.BrokerService.ListBrokers:input_type -> kvorum.v1.ListBrokersRequest
+	1,  // 47: kvorum.v1.BrokerService.RegisterBroker:output_type -> kvorum.v1.RegisterBrokerResponse
+	12, // 48: kvorum.v1.BrokerService.Heartbeat:output_type -> kvorum.v1.HeartbeatResponse
+	14, // 49: kvorum.v1.BrokerService.AcknowledgeMetadata:output_type -> kvorum.v1.AcknowledgeMetadataResponse
+	3,  // 50: kvorum.v1.BrokerService.HoldSession:output_type -> kvorum.v1.HoldSessionResponse
+	9,  // 51: kvorum.v1.BrokerService.ClaimPartitions:output_type -> kvorum.v1.ClaimPartitionsResponse
+	16, // 52: kvorum.v1.BrokerService.UnregisterBroker:output_type -> kvorum.v1.UnregisterBrokerResponse
+	18, // 53: kvorum.v1.BrokerService.DrainBroker:output_type -> kvorum.v1.DrainBrokerResponse
+	20, // 54: kvorum.v1.BrokerService.UndrainBroker:output_type -> kvorum.v1.UndrainBrokerResponse
+	22, // 55: kvorum.v1.BrokerService.GetBroker:output_type -> kvorum.v1.GetBrokerResponse
+	25, // 56: kvorum.v1.BrokerService.ListBrokers:output_type -> kvorum.v1.ListBrokersResponse
+	47, // [47:57] is the sub-list for method output_type
+	37, // [37:47] is the sub-list for method input_type
+	37, // [37:37] is the sub-list for extension type_name
+	37, // [37:37] is the sub-list for extension extendee
+	0,  // [0:37] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_broker_proto_init() }
@@ -2409,15 +2553,15 @@ func file_kvorum_v1_broker_proto_init() {
 	file_kvorum_v1_access_proto_init()
 	file_kvorum_v1_common_proto_init()
 	file_kvorum_v1_record_proto_init()
-	file_kvorum_v1_broker_proto_msgTypes[8].OneofWrappers = []any{}
-	file_kvorum_v1_broker_proto_msgTypes[12].OneofWrappers = []any{}
+	file_kvorum_v1_broker_proto_msgTypes[9].OneofWrappers = []any{}
+	file_kvorum_v1_broker_proto_msgTypes[13].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_broker_proto_rawDesc), len(file_kvorum_v1_broker_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   26,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

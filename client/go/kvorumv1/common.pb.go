@@ -1127,10 +1127,14 @@ type PartitionOwner struct {
 	Token    int64                  `protobuf:"varint,4,opt,name=token,proto3" json:"token,omitempty"`                       // 0: no claim
 	// When the claim was granted, in Unix milliseconds. It is derived from the token, so it is too late
 	// if a controller's clock was set back.
-	GrantedMs     int64  `protobuf:"varint,5,opt,name=granted_ms,json=grantedMs,proto3" json:"granted_ms,omitempty"`
-	NextName      string `protobuf:"bytes,6,opt,name=next_name,json=nextName,proto3" json:"next_name,omitempty"` // of the target of a move; empty: none
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	GrantedMs int64  `protobuf:"varint,5,opt,name=granted_ms,json=grantedMs,proto3" json:"granted_ms,omitempty"`
+	NextName  string `protobuf:"bytes,6,opt,name=next_name,json=nextName,proto3" json:"next_name,omitempty"` // of the target of a move; empty: none
+	// Only the active controller knows these three.
+	Load              *float64 `protobuf:"fixed64,7,opt,name=load,proto3,oneof" json:"load,omitempty"`                          // per second, averaged over about two minutes
+	StandbyName       string   `protobuf:"bytes,8,opt,name=standby_name,json=standbyName,proto3" json:"standby_name,omitempty"` // empty: none
+	IsStandbyPrepared bool     `protobuf:"varint,9,opt,name=is_standby_prepared,json=isStandbyPrepared,proto3" json:"is_standby_prepared,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *PartitionOwner) Reset() {
@@ -1203,6 +1207,27 @@ func (x *PartitionOwner) GetNextName() string {
 		return x.NextName
 	}
 	return ""
+}
+
+func (x *PartitionOwner) GetLoad() float64 {
+	if x != nil && x.Load != nil {
+		return *x.Load
+	}
+	return 0
+}
+
+func (x *PartitionOwner) GetStandbyName() string {
+	if x != nil {
+		return x.StandbyName
+	}
+	return ""
+}
+
+func (x *PartitionOwner) GetIsStandbyPrepared() bool {
+	if x != nil {
+		return x.IsStandbyPrepared
+	}
+	return false
 }
 
 type Propagation_BrokerStatus struct {
@@ -1361,7 +1386,7 @@ const file_kvorum_v1_common_proto_rawDesc = "" +
 	"\x05epoch\x18\x01 \x01(\x05R\x05epoch\x12!\n" +
 	"\fstart_offset\x18\x02 \x01(\x03R\vstartOffset\x12\x1d\n" +
 	"\n" +
-	"end_offset\x18\x03 \x01(\x03R\tendOffset\"\x98\x03\n" +
+	"end_offset\x18\x03 \x01(\x03R\tendOffset\"\x8d\x04\n" +
 	"\x0ePartitionOwner\x125\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1f.kvorum.v1.PartitionOwner.StateR\x05state\x12\x1b\n" +
 	"\tbroker_id\x18\x02 \x01(\x05R\bbrokerId\x12\x12\n" +
@@ -1369,7 +1394,10 @@ const file_kvorum_v1_common_proto_rawDesc = "" +
 	"\x05token\x18\x04 \x01(\x03R\x05token\x12\x1d\n" +
 	"\n" +
 	"granted_ms\x18\x05 \x01(\x03R\tgrantedMs\x12\x1b\n" +
-	"\tnext_name\x18\x06 \x01(\tR\bnextName\"\xcb\x01\n" +
+	"\tnext_name\x18\x06 \x01(\tR\bnextName\x12\x17\n" +
+	"\x04load\x18\a \x01(\x01H\x00R\x04load\x88\x01\x01\x12!\n" +
+	"\fstandby_name\x18\b \x01(\tR\vstandbyName\x12.\n" +
+	"\x13is_standby_prepared\x18\t \x01(\bR\x11isStandbyPrepared\"\xcb\x01\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10STATE_UNASSIGNED\x10\x01\x12\x11\n" +
@@ -1381,7 +1409,8 @@ const file_kvorum_v1_common_proto_rawDesc = "" +
 	"\rSTATE_CLOSING\x10\x06\x12\x14\n" +
 	"\x10STATE_OVER_LIMIT\x10\a\x12\x10\n" +
 	"\fSTATE_PARKED\x10\b\x12\x11\n" +
-	"\rSTATE_SUSPECT\x10\t*y\n" +
+	"\rSTATE_SUSPECT\x10\tB\a\n" +
+	"\x05_load*y\n" +
 	"\x04Wait\x12\x14\n" +
 	"\x10WAIT_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eWAIT_COMMITTED\x10\x01\x12\x17\n" +
@@ -1459,6 +1488,7 @@ func file_kvorum_v1_common_proto_init() {
 	file_kvorum_v1_common_proto_msgTypes[1].OneofWrappers = []any{}
 	file_kvorum_v1_common_proto_msgTypes[4].OneofWrappers = []any{}
 	file_kvorum_v1_common_proto_msgTypes[5].OneofWrappers = []any{}
+	file_kvorum_v1_common_proto_msgTypes[12].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

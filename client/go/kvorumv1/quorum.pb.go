@@ -2105,10 +2105,12 @@ type DataPlaneStatus_Service struct {
 	ProbationNodes     []string                            `protobuf:"bytes,8,rep,name=probation_nodes,json=probationNodes,proto3" json:"probation_nodes,omitempty"` // the names of the first 10
 	WildcardNodes      []string                            `protobuf:"bytes,9,rep,name=wildcard_nodes,json=wildcardNodes,proto3" json:"wildcard_nodes,omitempty"`    // the first 10 with an address such as 0.0.0.0, and that address
 	// These two count from the start of the current leadership.
-	CrashCount    int64                            `protobuf:"varint,10,opt,name=crash_count,json=crashCount,proto3" json:"crash_count,omitempty"`
-	Moves         []*DataPlaneStatus_Service_Moves `protobuf:"bytes,11,rep,name=moves,proto3" json:"moves,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	CrashCount     int64                               `protobuf:"varint,10,opt,name=crash_count,json=crashCount,proto3" json:"crash_count,omitempty"`
+	Moves          []*DataPlaneStatus_Service_Moves    `protobuf:"bytes,11,rep,name=moves,proto3" json:"moves,omitempty"`
+	Oversized      *DataPlaneStatus_Service_Partitions `protobuf:"bytes,12,opt,name=oversized,proto3" json:"oversized,omitempty"`                                 // each has more load than a whole node's share
+	WithoutStandby *DataPlaneStatus_Service_Partitions `protobuf:"bytes,13,opt,name=without_standby,json=withoutStandby,proto3" json:"without_standby,omitempty"` // they have lacked a prepared standby for five minutes
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *DataPlaneStatus_Service) Reset() {
@@ -2214,6 +2216,20 @@ func (x *DataPlaneStatus_Service) GetCrashCount() int64 {
 func (x *DataPlaneStatus_Service) GetMoves() []*DataPlaneStatus_Service_Moves {
 	if x != nil {
 		return x.Moves
+	}
+	return nil
+}
+
+func (x *DataPlaneStatus_Service) GetOversized() *DataPlaneStatus_Service_Partitions {
+	if x != nil {
+		return x.Oversized
+	}
+	return nil
+}
+
+func (x *DataPlaneStatus_Service) GetWithoutStandby() *DataPlaneStatus_Service_Partitions {
+	if x != nil {
+		return x.WithoutStandby
 	}
 	return nil
 }
@@ -2405,7 +2421,7 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x05cause\x18\x01 \x01(\tR\x05cause\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x120\n" +
 	"\x14empty_data_directory\x18\x03 \x01(\bR\x12emptyDataDirectory\x12,\n" +
-	"\x12other_directory_id\x18\x04 \x01(\tR\x10otherDirectoryId\"\xff\x14\n" +
+	"\x12other_directory_id\x18\x04 \x01(\tR\x10otherDirectoryId\"\xa4\x16\n" +
 	"\x0fDataPlaneStatus\x12!\n" +
 	"\fbroker_count\x18\x01 \x01(\x05R\vbrokerCount\x12.\n" +
 	"\x13active_broker_count\x18\x02 \x01(\x05R\x11activeBrokerCount\x12%\n" +
@@ -2452,7 +2468,7 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\tnode_name\x18\x03 \x01(\tR\bnodeName\x125\n" +
 	"\x05state\x18\x04 \x01(\x0e2\x1f.kvorum.v1.PartitionOwner.StateR\x05state\x12\x1f\n" +
 	"\vduration_ms\x18\x05 \x01(\x03R\n" +
-	"durationMs\x1a\xbf\x05\n" +
+	"durationMs\x1a\xe4\x06\n" +
 	"\aService\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12'\n" +
 	"\x0fpartition_count\x18\x02 \x01(\x05R\x0epartitionCount\x12\x1d\n" +
@@ -2469,7 +2485,9 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\vcrash_count\x18\n" +
 	" \x01(\x03R\n" +
 	"crashCount\x12>\n" +
-	"\x05moves\x18\v \x03(\v2(.kvorum.v1.DataPlaneStatus.Service.MovesR\x05moves\x1a<\n" +
+	"\x05moves\x18\v \x03(\v2(.kvorum.v1.DataPlaneStatus.Service.MovesR\x05moves\x12K\n" +
+	"\toversized\x18\f \x01(\v2-.kvorum.v1.DataPlaneStatus.Service.PartitionsR\toversized\x12V\n" +
+	"\x0fwithout_standby\x18\r \x01(\v2-.kvorum.v1.DataPlaneStatus.Service.PartitionsR\x0ewithoutStandby\x1a<\n" +
 	"\n" +
 	"Partitions\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x05R\x05count\x12\x18\n" +
@@ -2634,23 +2652,25 @@ var file_kvorum_v1_quorum_proto_depIdxs = []int32{
 	27, // 33: kvorum.v1.DataPlaneStatus.Service.parked_by_controller:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
 	27, // 34: kvorum.v1.DataPlaneStatus.Service.parked_by_operator:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
 	28, // 35: kvorum.v1.DataPlaneStatus.Service.moves:type_name -> kvorum.v1.DataPlaneStatus.Service.Moves
-	14, // 36: kvorum.v1.QuorumService.DescribeQuorum:input_type -> kvorum.v1.DescribeQuorumRequest
-	11, // 37: kvorum.v1.QuorumService.DescribeCluster:input_type -> kvorum.v1.DescribeClusterRequest
-	3,  // 38: kvorum.v1.QuorumService.AddVoter:input_type -> kvorum.v1.AddVoterRequest
-	5,  // 39: kvorum.v1.QuorumService.RemoveVoter:input_type -> kvorum.v1.RemoveVoterRequest
-	7,  // 40: kvorum.v1.QuorumService.UpdateVoter:input_type -> kvorum.v1.UpdateVoterRequest
-	9,  // 41: kvorum.v1.QuorumService.TransferLeadership:input_type -> kvorum.v1.TransferLeadershipRequest
-	20, // 42: kvorum.v1.QuorumService.DescribeQuorum:output_type -> kvorum.v1.DescribeQuorumResponse
-	13, // 43: kvorum.v1.QuorumService.DescribeCluster:output_type -> kvorum.v1.DescribeClusterResponse
-	4,  // 44: kvorum.v1.QuorumService.AddVoter:output_type -> kvorum.v1.AddVoterResponse
-	6,  // 45: kvorum.v1.QuorumService.RemoveVoter:output_type -> kvorum.v1.RemoveVoterResponse
-	8,  // 46: kvorum.v1.QuorumService.UpdateVoter:output_type -> kvorum.v1.UpdateVoterResponse
-	10, // 47: kvorum.v1.QuorumService.TransferLeadership:output_type -> kvorum.v1.TransferLeadershipResponse
-	42, // [42:48] is the sub-list for method output_type
-	36, // [36:42] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	27, // 36: kvorum.v1.DataPlaneStatus.Service.oversized:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	27, // 37: kvorum.v1.DataPlaneStatus.Service.without_standby:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	14, // 38: kvorum.v1.QuorumService.DescribeQuorum:input_type -> kvorum.v1.DescribeQuorumRequest
+	11, // 39: kvorum.v1.QuorumService.DescribeCluster:input_type -> kvorum.v1.DescribeClusterRequest
+	3,  // 40: kvorum.v1.QuorumService.AddVoter:input_type -> kvorum.v1.AddVoterRequest
+	5,  // 41: kvorum.v1.QuorumService.RemoveVoter:input_type -> kvorum.v1.RemoveVoterRequest
+	7,  // 42: kvorum.v1.QuorumService.UpdateVoter:input_type -> kvorum.v1.UpdateVoterRequest
+	9,  // 43: kvorum.v1.QuorumService.TransferLeadership:input_type -> kvorum.v1.TransferLeadershipRequest
+	20, // 44: kvorum.v1.QuorumService.DescribeQuorum:output_type -> kvorum.v1.DescribeQuorumResponse
+	13, // 45: kvorum.v1.QuorumService.DescribeCluster:output_type -> kvorum.v1.DescribeClusterResponse
+	4,  // 46: kvorum.v1.QuorumService.AddVoter:output_type -> kvorum.v1.AddVoterResponse
+	6,  // 47: kvorum.v1.QuorumService.RemoveVoter:output_type -> kvorum.v1.RemoveVoterResponse
+	8,  // 48: kvorum.v1.QuorumService.UpdateVoter:output_type -> kvorum.v1.UpdateVoterResponse
+	10, // 49: kvorum.v1.QuorumService.TransferLeadership:output_type -> kvorum.v1.TransferLeadershipResponse
+	44, // [44:50] is the sub-list for method output_type
+	38, // [38:44] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_quorum_proto_init() }

@@ -3861,9 +3861,10 @@ type LeaseRecord struct {
 	Generation  uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"` // in which it was created; it cannot be renewed in another
 	Topics      []string               `protobuf:"bytes,5,rep,name=topics,proto3" json:"topics,omitempty"`          // the exclusive topics that the broker serves, sorted
 	// These need level 9.
-	ReportsProgress bool   `protobuf:"varint,6,opt,name=reports_progress,json=reportsProgress,proto3" json:"reports_progress,omitempty"` // a move to this broker waits until it is ready
-	Stopping        bool   `protobuf:"varint,7,opt,name=stopping,proto3" json:"stopping,omitempty"`
-	Principal       string `protobuf:"bytes,8,opt,name=principal,proto3" json:"principal,omitempty"` // that registered an ephemeral node; empty: unknown
+	ReportsProgress bool    `protobuf:"varint,6,opt,name=reports_progress,json=reportsProgress,proto3" json:"reports_progress,omitempty"` // a move to this broker waits until it is ready
+	Stopping        bool    `protobuf:"varint,7,opt,name=stopping,proto3" json:"stopping,omitempty"`
+	Principal       string  `protobuf:"bytes,8,opt,name=principal,proto3" json:"principal,omitempty"` // that registered an ephemeral node; empty: unknown
+	Capacity        float64 `protobuf:"fixed64,9,opt,name=capacity,proto3" json:"capacity,omitempty"` // see ClaimPartitionsRequest; needs level 10
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -3952,6 +3953,13 @@ func (x *LeaseRecord) GetPrincipal() string {
 		return x.Principal
 	}
 	return ""
+}
+
+func (x *LeaseRecord) GetCapacity() float64 {
+	if x != nil {
+		return x.Capacity
+	}
+	return 0
 }
 
 // Deletes a lease and all its claims.
@@ -5849,7 +5857,7 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"lockNumber\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x02 \x01(\x04R\n" +
-	"generation\"\x8b\x02\n" +
+	"generation\"\xa7\x02\n" +
 	"\vLeaseRecord\x12\x1b\n" +
 	"\tbroker_id\x18\x01 \x01(\x05R\bbrokerId\x12!\n" +
 	"\fbroker_epoch\x18\x02 \x01(\x03R\vbrokerEpoch\x12\x1f\n" +
@@ -5861,7 +5869,8 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\x06topics\x18\x05 \x03(\tR\x06topics\x12)\n" +
 	"\x10reports_progress\x18\x06 \x01(\bR\x0freportsProgress\x12\x1a\n" +
 	"\bstopping\x18\a \x01(\bR\bstopping\x12\x1c\n" +
-	"\tprincipal\x18\b \x01(\tR\tprincipal\"6\n" +
+	"\tprincipal\x18\b \x01(\tR\tprincipal\x12\x1a\n" +
+	"\bcapacity\x18\t \x01(\x01R\bcapacity\"6\n" +
 	"\x11RemoveLeaseRecord\x12!\n" +
 	"\fbroker_epoch\x18\x01 \x01(\x03R\vbrokerEpoch\"\xa5\x02\n" +
 	"\fClaimsRecord\x12!\n" +

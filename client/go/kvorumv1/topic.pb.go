@@ -1422,19 +1422,106 @@ func (x *GetTopicRequest) GetPage() *PageRequest {
 	return nil
 }
 
+// How the partitions of an exclusive topic are spread. Only the active controller knows the loads, the
+// standbys and the moves.
+type TopicPlacement struct {
+	state         protoimpl.MessageState         `protogen:"open.v1"`
+	LevelsByLoad  bool                           `protobuf:"varint,1,opt,name=levels_by_load,json=levelsByLoad,proto3" json:"levels_by_load,omitempty"` // the config levelling.by.load
+	HasStandbys   bool                           `protobuf:"varint,2,opt,name=has_standbys,json=hasStandbys,proto3" json:"has_standbys,omitempty"`      // the config standby
+	NodeCount     int32                          `protobuf:"varint,3,opt,name=node_count,json=nodeCount,proto3" json:"node_count,omitempty"`
+	Nodes         []*TopicPlacement_Node         `protobuf:"bytes,4,rep,name=nodes,proto3" json:"nodes,omitempty"`     // the first 100, by descending use
+	Hottest       []*TopicPlacement_HotPartition `protobuf:"bytes,5,rep,name=hottest,proto3" json:"hottest,omitempty"` // the first 10 that have a load, by descending load
+	Moves         []*TopicPlacement_Move         `protobuf:"bytes,6,rep,name=moves,proto3" json:"moves,omitempty"`     // the last 20 of the current leadership, newest first
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TopicPlacement) Reset() {
+	*x = TopicPlacement{}
+	mi := &file_kvorum_v1_topic_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TopicPlacement) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TopicPlacement) ProtoMessage() {}
+
+func (x *TopicPlacement) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_topic_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TopicPlacement.ProtoReflect.Descriptor instead.
+func (*TopicPlacement) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *TopicPlacement) GetLevelsByLoad() bool {
+	if x != nil {
+		return x.LevelsByLoad
+	}
+	return false
+}
+
+func (x *TopicPlacement) GetHasStandbys() bool {
+	if x != nil {
+		return x.HasStandbys
+	}
+	return false
+}
+
+func (x *TopicPlacement) GetNodeCount() int32 {
+	if x != nil {
+		return x.NodeCount
+	}
+	return 0
+}
+
+func (x *TopicPlacement) GetNodes() []*TopicPlacement_Node {
+	if x != nil {
+		return x.Nodes
+	}
+	return nil
+}
+
+func (x *TopicPlacement) GetHottest() []*TopicPlacement_HotPartition {
+	if x != nil {
+		return x.Hottest
+	}
+	return nil
+}
+
+func (x *TopicPlacement) GetMoves() []*TopicPlacement_Move {
+	if x != nil {
+		return x.Moves
+	}
+	return nil
+}
+
 type GetTopicResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Header        *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
 	Topic         *TopicInfo             `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
 	Partitions    []*PartitionInfo       `protobuf:"bytes,3,rep,name=partitions,proto3" json:"partitions,omitempty"` // by index
 	Page          *PageResponse          `protobuf:"bytes,4,opt,name=page,proto3" json:"page,omitempty"`
+	Placement     *TopicPlacement        `protobuf:"bytes,5,opt,name=placement,proto3" json:"placement,omitempty"` // on the first page of an exclusive topic
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GetTopicResponse) Reset() {
 	*x = GetTopicResponse{}
-	mi := &file_kvorum_v1_topic_proto_msgTypes[19]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1446,7 +1533,7 @@ func (x *GetTopicResponse) String() string {
 func (*GetTopicResponse) ProtoMessage() {}
 
 func (x *GetTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_topic_proto_msgTypes[19]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1459,7 +1546,7 @@ func (x *GetTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTopicResponse.ProtoReflect.Descriptor instead.
 func (*GetTopicResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{19}
+	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *GetTopicResponse) GetHeader() *ResponseHeader {
@@ -1490,6 +1577,13 @@ func (x *GetTopicResponse) GetPage() *PageResponse {
 	return nil
 }
 
+func (x *GetTopicResponse) GetPlacement() *TopicPlacement {
+	if x != nil {
+		return x.Placement
+	}
+	return nil
+}
+
 type ElectLeadersRequest struct {
 	state         protoimpl.MessageState      `protogen:"open.v1"`
 	ClusterId     string                      `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
@@ -1502,7 +1596,7 @@ type ElectLeadersRequest struct {
 
 func (x *ElectLeadersRequest) Reset() {
 	*x = ElectLeadersRequest{}
-	mi := &file_kvorum_v1_topic_proto_msgTypes[20]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1514,7 +1608,7 @@ func (x *ElectLeadersRequest) String() string {
 func (*ElectLeadersRequest) ProtoMessage() {}
 
 func (x *ElectLeadersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_topic_proto_msgTypes[20]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1527,7 +1621,7 @@ func (x *ElectLeadersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ElectLeadersRequest.ProtoReflect.Descriptor instead.
 func (*ElectLeadersRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{20}
+	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ElectLeadersRequest) GetClusterId() string {
@@ -1568,7 +1662,7 @@ type ElectLeadersResponse struct {
 
 func (x *ElectLeadersResponse) Reset() {
 	*x = ElectLeadersResponse{}
-	mi := &file_kvorum_v1_topic_proto_msgTypes[21]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1580,7 +1674,7 @@ func (x *ElectLeadersResponse) String() string {
 func (*ElectLeadersResponse) ProtoMessage() {}
 
 func (x *ElectLeadersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_topic_proto_msgTypes[21]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1593,7 +1687,7 @@ func (x *ElectLeadersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ElectLeadersResponse.ProtoReflect.Descriptor instead.
 func (*ElectLeadersResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{21}
+	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ElectLeadersResponse) GetHeader() *ResponseHeader {
@@ -1622,7 +1716,7 @@ type AlterPartitionReassignmentsRequest struct {
 
 func (x *AlterPartitionReassignmentsRequest) Reset() {
 	*x = AlterPartitionReassignmentsRequest{}
-	mi := &file_kvorum_v1_topic_proto_msgTypes[22]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1634,7 +1728,7 @@ func (x *AlterPartitionReassignmentsRequest) String() string {
 func (*AlterPartitionReassignmentsRequest) ProtoMessage() {}
 
 func (x *AlterPartitionReassignmentsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_topic_proto_msgTypes[22]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1647,7 +1741,7 @@ func (x *AlterPartitionReassignmentsRequest) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use AlterPartitionReassignmentsRequest.ProtoReflect.Descriptor instead.
 func (*AlterPartitionReassignmentsRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{22}
+	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *AlterPartitionReassignmentsRequest) GetClusterId() string {
@@ -1688,7 +1782,7 @@ type AlterPartitionReassignmentsResponse struct {
 
 func (x *AlterPartitionReassignmentsResponse) Reset() {
 	*x = AlterPartitionReassignmentsResponse{}
-	mi := &file_kvorum_v1_topic_proto_msgTypes[23]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1700,7 +1794,7 @@ func (x *AlterPartitionReassignmentsResponse) String() string {
 func (*AlterPartitionReassignmentsResponse) ProtoMessage() {}
 
 func (x *AlterPartitionReassignmentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_topic_proto_msgTypes[23]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1713,7 +1807,7 @@ func (x *AlterPartitionReassignmentsResponse) ProtoReflect() protoreflect.Messag
 
 // Deprecated: Use AlterPartitionReassignmentsResponse.ProtoReflect.Descriptor instead.
 func (*AlterPartitionReassignmentsResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{23}
+	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *AlterPartitionReassignmentsResponse) GetHeader() *ResponseHeader {
@@ -1742,7 +1836,7 @@ type ListPartitionReassignmentsRequest struct {
 
 func (x *ListPartitionReassignmentsRequest) Reset() {
 	*x = ListPartitionReassignmentsRequest{}
-	mi := &file_kvorum_v1_topic_proto_msgTypes[24]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1754,7 +1848,7 @@ func (x *ListPartitionReassignmentsRequest) String() string {
 func (*ListPartitionReassignmentsRequest) ProtoMessage() {}
 
 func (x *ListPartitionReassignmentsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_topic_proto_msgTypes[24]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1767,7 +1861,7 @@ func (x *ListPartitionReassignmentsRequest) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use ListPartitionReassignmentsRequest.ProtoReflect.Descriptor instead.
 func (*ListPartitionReassignmentsRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{24}
+	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ListPartitionReassignmentsRequest) GetClusterId() string {
@@ -1810,7 +1904,7 @@ type PartitionDescription struct {
 
 func (x *PartitionDescription) Reset() {
 	*x = PartitionDescription{}
-	mi := &file_kvorum_v1_topic_proto_msgTypes[25]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1822,7 +1916,7 @@ func (x *PartitionDescription) String() string {
 func (*PartitionDescription) ProtoMessage() {}
 
 func (x *PartitionDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_topic_proto_msgTypes[25]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1835,7 +1929,7 @@ func (x *PartitionDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartitionDescription.ProtoReflect.Descriptor instead.
 func (*PartitionDescription) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{25}
+	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *PartitionDescription) GetTopicName() string {
@@ -1870,7 +1964,7 @@ type ListPartitionReassignmentsResponse struct {
 
 func (x *ListPartitionReassignmentsResponse) Reset() {
 	*x = ListPartitionReassignmentsResponse{}
-	mi := &file_kvorum_v1_topic_proto_msgTypes[26]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1882,7 +1976,7 @@ func (x *ListPartitionReassignmentsResponse) String() string {
 func (*ListPartitionReassignmentsResponse) ProtoMessage() {}
 
 func (x *ListPartitionReassignmentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_topic_proto_msgTypes[26]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1895,7 +1989,7 @@ func (x *ListPartitionReassignmentsResponse) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use ListPartitionReassignmentsResponse.ProtoReflect.Descriptor instead.
 func (*ListPartitionReassignmentsResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{26}
+	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ListPartitionReassignmentsResponse) GetHeader() *ResponseHeader {
@@ -1935,7 +2029,7 @@ type DescribePartitionsRequest struct {
 
 func (x *DescribePartitionsRequest) Reset() {
 	*x = DescribePartitionsRequest{}
-	mi := &file_kvorum_v1_topic_proto_msgTypes[27]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1947,7 +2041,7 @@ func (x *DescribePartitionsRequest) String() string {
 func (*DescribePartitionsRequest) ProtoMessage() {}
 
 func (x *DescribePartitionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_topic_proto_msgTypes[27]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1960,7 +2054,7 @@ func (x *DescribePartitionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribePartitionsRequest.ProtoReflect.Descriptor instead.
 func (*DescribePartitionsRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{27}
+	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *DescribePartitionsRequest) GetClusterId() string {
@@ -2030,7 +2124,7 @@ type DescribePartitionsResponse struct {
 
 func (x *DescribePartitionsResponse) Reset() {
 	*x = DescribePartitionsResponse{}
-	mi := &file_kvorum_v1_topic_proto_msgTypes[28]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2042,7 +2136,7 @@ func (x *DescribePartitionsResponse) String() string {
 func (*DescribePartitionsResponse) ProtoMessage() {}
 
 func (x *DescribePartitionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_topic_proto_msgTypes[28]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2055,7 +2149,7 @@ func (x *DescribePartitionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribePartitionsResponse.ProtoReflect.Descriptor instead.
 func (*DescribePartitionsResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{28}
+	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *DescribePartitionsResponse) GetHeader() *ResponseHeader {
@@ -2092,7 +2186,7 @@ type PlacementExplanation_BrokerVerdict struct {
 
 func (x *PlacementExplanation_BrokerVerdict) Reset() {
 	*x = PlacementExplanation_BrokerVerdict{}
-	mi := &file_kvorum_v1_topic_proto_msgTypes[29]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2104,7 +2198,7 @@ func (x *PlacementExplanation_BrokerVerdict) String() string {
 func (*PlacementExplanation_BrokerVerdict) ProtoMessage() {}
 
 func (x *PlacementExplanation_BrokerVerdict) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_topic_proto_msgTypes[29]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2171,7 +2265,7 @@ type CreateTopicsResponse_Result struct {
 
 func (x *CreateTopicsResponse_Result) Reset() {
 	*x = CreateTopicsResponse_Result{}
-	mi := &file_kvorum_v1_topic_proto_msgTypes[30]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2183,7 +2277,7 @@ func (x *CreateTopicsResponse_Result) String() string {
 func (*CreateTopicsResponse_Result) ProtoMessage() {}
 
 func (x *CreateTopicsResponse_Result) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_topic_proto_msgTypes[30]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2266,7 +2360,7 @@ type DeleteTopicsResponse_Result struct {
 
 func (x *DeleteTopicsResponse_Result) Reset() {
 	*x = DeleteTopicsResponse_Result{}
-	mi := &file_kvorum_v1_topic_proto_msgTypes[31]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2278,7 +2372,7 @@ func (x *DeleteTopicsResponse_Result) String() string {
 func (*DeleteTopicsResponse_Result) ProtoMessage() {}
 
 func (x *DeleteTopicsResponse_Result) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_topic_proto_msgTypes[31]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2326,7 +2420,7 @@ type CreatePartitionsRequest_Item struct {
 
 func (x *CreatePartitionsRequest_Item) Reset() {
 	*x = CreatePartitionsRequest_Item{}
-	mi := &file_kvorum_v1_topic_proto_msgTypes[32]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2338,7 +2432,7 @@ func (x *CreatePartitionsRequest_Item) String() string {
 func (*CreatePartitionsRequest_Item) ProtoMessage() {}
 
 func (x *CreatePartitionsRequest_Item) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_topic_proto_msgTypes[32]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2387,7 +2481,7 @@ type CreatePartitionsResponse_Result struct {
 
 func (x *CreatePartitionsResponse_Result) Reset() {
 	*x = CreatePartitionsResponse_Result{}
-	mi := &file_kvorum_v1_topic_proto_msgTypes[33]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2399,7 +2493,7 @@ func (x *CreatePartitionsResponse_Result) String() string {
 func (*CreatePartitionsResponse_Result) ProtoMessage() {}
 
 func (x *CreatePartitionsResponse_Result) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_topic_proto_msgTypes[33]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2457,7 +2551,7 @@ type AlterPartitionRequest_Item struct {
 
 func (x *AlterPartitionRequest_Item) Reset() {
 	*x = AlterPartitionRequest_Item{}
-	mi := &file_kvorum_v1_topic_proto_msgTypes[34]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2469,7 +2563,7 @@ func (x *AlterPartitionRequest_Item) String() string {
 func (*AlterPartitionRequest_Item) ProtoMessage() {}
 
 func (x *AlterPartitionRequest_Item) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_topic_proto_msgTypes[34]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2539,7 +2633,7 @@ type AlterPartitionResponse_Result struct {
 
 func (x *AlterPartitionResponse_Result) Reset() {
 	*x = AlterPartitionResponse_Result{}
-	mi := &file_kvorum_v1_topic_proto_msgTypes[35]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2551,7 +2645,7 @@ func (x *AlterPartitionResponse_Result) String() string {
 func (*AlterPartitionResponse_Result) ProtoMessage() {}
 
 func (x *AlterPartitionResponse_Result) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_topic_proto_msgTypes[35]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2595,6 +2689,244 @@ func (x *AlterPartitionResponse_Result) GetPartition() *PartitionInfo {
 	return nil
 }
 
+type TopicPlacement_Node struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	BrokerId       int32                  `protobuf:"varint,1,opt,name=broker_id,json=brokerId,proto3" json:"broker_id,omitempty"`
+	Name           string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Rack           string                 `protobuf:"bytes,3,opt,name=rack,proto3" json:"rack,omitempty"`
+	Capacity       float64                `protobuf:"fixed64,4,opt,name=capacity,proto3" json:"capacity,omitempty"`                                  // 0: the node has stated none
+	PartitionCount int32                  `protobuf:"varint,5,opt,name=partition_count,json=partitionCount,proto3" json:"partition_count,omitempty"` // that it has claimed
+	StandbyCount   int32                  `protobuf:"varint,6,opt,name=standby_count,json=standbyCount,proto3" json:"standby_count,omitempty"`
+	Load           float64                `protobuf:"fixed64,7,opt,name=load,proto3" json:"load,omitempty"` // per second
+	// Its part of the topic divided by its part of the capacity, so 1 is even. The parts are measured
+	// in load if `levels_by_load` is set, and otherwise in partitions.
+	Use           float64 `protobuf:"fixed64,8,opt,name=use,proto3" json:"use,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TopicPlacement_Node) Reset() {
+	*x = TopicPlacement_Node{}
+	mi := &file_kvorum_v1_topic_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TopicPlacement_Node) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TopicPlacement_Node) ProtoMessage() {}
+
+func (x *TopicPlacement_Node) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_topic_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TopicPlacement_Node.ProtoReflect.Descriptor instead.
+func (*TopicPlacement_Node) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{19, 0}
+}
+
+func (x *TopicPlacement_Node) GetBrokerId() int32 {
+	if x != nil {
+		return x.BrokerId
+	}
+	return 0
+}
+
+func (x *TopicPlacement_Node) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *TopicPlacement_Node) GetRack() string {
+	if x != nil {
+		return x.Rack
+	}
+	return ""
+}
+
+func (x *TopicPlacement_Node) GetCapacity() float64 {
+	if x != nil {
+		return x.Capacity
+	}
+	return 0
+}
+
+func (x *TopicPlacement_Node) GetPartitionCount() int32 {
+	if x != nil {
+		return x.PartitionCount
+	}
+	return 0
+}
+
+func (x *TopicPlacement_Node) GetStandbyCount() int32 {
+	if x != nil {
+		return x.StandbyCount
+	}
+	return 0
+}
+
+func (x *TopicPlacement_Node) GetLoad() float64 {
+	if x != nil {
+		return x.Load
+	}
+	return 0
+}
+
+func (x *TopicPlacement_Node) GetUse() float64 {
+	if x != nil {
+		return x.Use
+	}
+	return 0
+}
+
+type TopicPlacement_HotPartition struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	PartitionIndex int32                  `protobuf:"varint,1,opt,name=partition_index,json=partitionIndex,proto3" json:"partition_index,omitempty"`
+	Load           float64                `protobuf:"fixed64,2,opt,name=load,proto3" json:"load,omitempty"`
+	NodeName       string                 `protobuf:"bytes,3,opt,name=node_name,json=nodeName,proto3" json:"node_name,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *TopicPlacement_HotPartition) Reset() {
+	*x = TopicPlacement_HotPartition{}
+	mi := &file_kvorum_v1_topic_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TopicPlacement_HotPartition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TopicPlacement_HotPartition) ProtoMessage() {}
+
+func (x *TopicPlacement_HotPartition) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_topic_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TopicPlacement_HotPartition.ProtoReflect.Descriptor instead.
+func (*TopicPlacement_HotPartition) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{19, 1}
+}
+
+func (x *TopicPlacement_HotPartition) GetPartitionIndex() int32 {
+	if x != nil {
+		return x.PartitionIndex
+	}
+	return 0
+}
+
+func (x *TopicPlacement_HotPartition) GetLoad() float64 {
+	if x != nil {
+		return x.Load
+	}
+	return 0
+}
+
+func (x *TopicPlacement_HotPartition) GetNodeName() string {
+	if x != nil {
+		return x.NodeName
+	}
+	return ""
+}
+
+type TopicPlacement_Move struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	TimeMs         int64                  `protobuf:"varint,1,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"` // Unix milliseconds
+	PartitionIndex int32                  `protobuf:"varint,2,opt,name=partition_index,json=partitionIndex,proto3" json:"partition_index,omitempty"`
+	FromName       string                 `protobuf:"bytes,3,opt,name=from_name,json=fromName,proto3" json:"from_name,omitempty"` // empty: no node
+	ToName         string                 `protobuf:"bytes,4,opt,name=to_name,json=toName,proto3" json:"to_name,omitempty"`
+	Cause          string                 `protobuf:"bytes,5,opt,name=cause,proto3" json:"cause,omitempty"` // as in DataPlaneStatus.Service.Moves
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *TopicPlacement_Move) Reset() {
+	*x = TopicPlacement_Move{}
+	mi := &file_kvorum_v1_topic_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TopicPlacement_Move) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TopicPlacement_Move) ProtoMessage() {}
+
+func (x *TopicPlacement_Move) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_topic_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TopicPlacement_Move.ProtoReflect.Descriptor instead.
+func (*TopicPlacement_Move) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{19, 2}
+}
+
+func (x *TopicPlacement_Move) GetTimeMs() int64 {
+	if x != nil {
+		return x.TimeMs
+	}
+	return 0
+}
+
+func (x *TopicPlacement_Move) GetPartitionIndex() int32 {
+	if x != nil {
+		return x.PartitionIndex
+	}
+	return 0
+}
+
+func (x *TopicPlacement_Move) GetFromName() string {
+	if x != nil {
+		return x.FromName
+	}
+	return ""
+}
+
+func (x *TopicPlacement_Move) GetToName() string {
+	if x != nil {
+		return x.ToName
+	}
+	return ""
+}
+
+func (x *TopicPlacement_Move) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
 type ElectLeadersRequest_Item struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	Topic            *TopicRef              `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
@@ -2605,7 +2937,7 @@ type ElectLeadersRequest_Item struct {
 
 func (x *ElectLeadersRequest_Item) Reset() {
 	*x = ElectLeadersRequest_Item{}
-	mi := &file_kvorum_v1_topic_proto_msgTypes[36]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2617,7 +2949,7 @@ func (x *ElectLeadersRequest_Item) String() string {
 func (*ElectLeadersRequest_Item) ProtoMessage() {}
 
 func (x *ElectLeadersRequest_Item) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_topic_proto_msgTypes[36]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2630,7 +2962,7 @@ func (x *ElectLeadersRequest_Item) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ElectLeadersRequest_Item.ProtoReflect.Descriptor instead.
 func (*ElectLeadersRequest_Item) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{20, 0}
+	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{21, 0}
 }
 
 func (x *ElectLeadersRequest_Item) GetTopic() *TopicRef {
@@ -2660,7 +2992,7 @@ type ElectLeadersResponse_Result struct {
 
 func (x *ElectLeadersResponse_Result) Reset() {
 	*x = ElectLeadersResponse_Result{}
-	mi := &file_kvorum_v1_topic_proto_msgTypes[37]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2672,7 +3004,7 @@ func (x *ElectLeadersResponse_Result) String() string {
 func (*ElectLeadersResponse_Result) ProtoMessage() {}
 
 func (x *ElectLeadersResponse_Result) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_topic_proto_msgTypes[37]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2685,7 +3017,7 @@ func (x *ElectLeadersResponse_Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ElectLeadersResponse_Result.ProtoReflect.Descriptor instead.
 func (*ElectLeadersResponse_Result) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{21, 0}
+	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{22, 0}
 }
 
 func (x *ElectLeadersResponse_Result) GetTopicName() string {
@@ -2738,7 +3070,7 @@ type AlterPartitionReassignmentsRequest_Item struct {
 
 func (x *AlterPartitionReassignmentsRequest_Item) Reset() {
 	*x = AlterPartitionReassignmentsRequest_Item{}
-	mi := &file_kvorum_v1_topic_proto_msgTypes[38]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2750,7 +3082,7 @@ func (x *AlterPartitionReassignmentsRequest_Item) String() string {
 func (*AlterPartitionReassignmentsRequest_Item) ProtoMessage() {}
 
 func (x *AlterPartitionReassignmentsRequest_Item) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_topic_proto_msgTypes[38]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2763,7 +3095,7 @@ func (x *AlterPartitionReassignmentsRequest_Item) ProtoReflect() protoreflect.Me
 
 // Deprecated: Use AlterPartitionReassignmentsRequest_Item.ProtoReflect.Descriptor instead.
 func (*AlterPartitionReassignmentsRequest_Item) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{22, 0}
+	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{23, 0}
 }
 
 func (x *AlterPartitionReassignmentsRequest_Item) GetTopic() *TopicRef {
@@ -2807,7 +3139,7 @@ type AlterPartitionReassignmentsResponse_Result struct {
 
 func (x *AlterPartitionReassignmentsResponse_Result) Reset() {
 	*x = AlterPartitionReassignmentsResponse_Result{}
-	mi := &file_kvorum_v1_topic_proto_msgTypes[39]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2819,7 +3151,7 @@ func (x *AlterPartitionReassignmentsResponse_Result) String() string {
 func (*AlterPartitionReassignmentsResponse_Result) ProtoMessage() {}
 
 func (x *AlterPartitionReassignmentsResponse_Result) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_topic_proto_msgTypes[39]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2832,7 +3164,7 @@ func (x *AlterPartitionReassignmentsResponse_Result) ProtoReflect() protoreflect
 
 // Deprecated: Use AlterPartitionReassignmentsResponse_Result.ProtoReflect.Descriptor instead.
 func (*AlterPartitionReassignmentsResponse_Result) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{23, 0}
+	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{24, 0}
 }
 
 func (x *AlterPartitionReassignmentsResponse_Result) GetTopicName() string {
@@ -2882,7 +3214,7 @@ type ListPartitionReassignmentsResponse_Reassignment struct {
 
 func (x *ListPartitionReassignmentsResponse_Reassignment) Reset() {
 	*x = ListPartitionReassignmentsResponse_Reassignment{}
-	mi := &file_kvorum_v1_topic_proto_msgTypes[40]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2894,7 +3226,7 @@ func (x *ListPartitionReassignmentsResponse_Reassignment) String() string {
 func (*ListPartitionReassignmentsResponse_Reassignment) ProtoMessage() {}
 
 func (x *ListPartitionReassignmentsResponse_Reassignment) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_topic_proto_msgTypes[40]
+	mi := &file_kvorum_v1_topic_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2907,7 +3239,7 @@ func (x *ListPartitionReassignmentsResponse_Reassignment) ProtoReflect() protore
 
 // Deprecated: Use ListPartitionReassignmentsResponse_Reassignment.ProtoReflect.Descriptor instead.
 func (*ListPartitionReassignmentsResponse_Reassignment) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{26, 0}
+	return file_kvorum_v1_topic_proto_rawDescGZIP(), []int{27, 0}
 }
 
 func (x *ListPartitionReassignmentsResponse_Reassignment) GetTopicName() string {
@@ -3091,14 +3423,42 @@ const file_kvorum_v1_topic_proto_rawDesc = "" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12)\n" +
 	"\x05topic\x18\x02 \x01(\v2\x13.kvorum.v1.TopicRefR\x05topic\x120\n" +
 	"\aoptions\x18\x03 \x01(\v2\x16.kvorum.v1.ReadOptionsR\aoptions\x12*\n" +
-	"\x04page\x18\x04 \x01(\v2\x16.kvorum.v1.PageRequestR\x04page\"\xd8\x01\n" +
+	"\x04page\x18\x04 \x01(\v2\x16.kvorum.v1.PageRequestR\x04page\"\x85\x06\n" +
+	"\x0eTopicPlacement\x12$\n" +
+	"\x0elevels_by_load\x18\x01 \x01(\bR\flevelsByLoad\x12!\n" +
+	"\fhas_standbys\x18\x02 \x01(\bR\vhasStandbys\x12\x1d\n" +
+	"\n" +
+	"node_count\x18\x03 \x01(\x05R\tnodeCount\x124\n" +
+	"\x05nodes\x18\x04 \x03(\v2\x1e.kvorum.v1.TopicPlacement.NodeR\x05nodes\x12@\n" +
+	"\ahottest\x18\x05 \x03(\v2&.kvorum.v1.TopicPlacement.HotPartitionR\ahottest\x124\n" +
+	"\x05moves\x18\x06 \x03(\v2\x1e.kvorum.v1.TopicPlacement.MoveR\x05moves\x1a\xdb\x01\n" +
+	"\x04Node\x12\x1b\n" +
+	"\tbroker_id\x18\x01 \x01(\x05R\bbrokerId\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
+	"\x04rack\x18\x03 \x01(\tR\x04rack\x12\x1a\n" +
+	"\bcapacity\x18\x04 \x01(\x01R\bcapacity\x12'\n" +
+	"\x0fpartition_count\x18\x05 \x01(\x05R\x0epartitionCount\x12#\n" +
+	"\rstandby_count\x18\x06 \x01(\x05R\fstandbyCount\x12\x12\n" +
+	"\x04load\x18\a \x01(\x01R\x04load\x12\x10\n" +
+	"\x03use\x18\b \x01(\x01R\x03use\x1ah\n" +
+	"\fHotPartition\x12'\n" +
+	"\x0fpartition_index\x18\x01 \x01(\x05R\x0epartitionIndex\x12\x12\n" +
+	"\x04load\x18\x02 \x01(\x01R\x04load\x12\x1b\n" +
+	"\tnode_name\x18\x03 \x01(\tR\bnodeName\x1a\x94\x01\n" +
+	"\x04Move\x12\x17\n" +
+	"\atime_ms\x18\x01 \x01(\x03R\x06timeMs\x12'\n" +
+	"\x0fpartition_index\x18\x02 \x01(\x05R\x0epartitionIndex\x12\x1b\n" +
+	"\tfrom_name\x18\x03 \x01(\tR\bfromName\x12\x17\n" +
+	"\ato_name\x18\x04 \x01(\tR\x06toName\x12\x14\n" +
+	"\x05cause\x18\x05 \x01(\tR\x05cause\"\x91\x02\n" +
 	"\x10GetTopicResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12*\n" +
 	"\x05topic\x18\x02 \x01(\v2\x14.kvorum.v1.TopicInfoR\x05topic\x128\n" +
 	"\n" +
 	"partitions\x18\x03 \x03(\v2\x18.kvorum.v1.PartitionInfoR\n" +
 	"partitions\x12+\n" +
-	"\x04page\x18\x04 \x01(\v2\x17.kvorum.v1.PageResponseR\x04page\"\xc2\x02\n" +
+	"\x04page\x18\x04 \x01(\v2\x17.kvorum.v1.PageResponseR\x04page\x127\n" +
+	"\tplacement\x18\x05 \x01(\v2\x19.kvorum.v1.TopicPlacementR\tplacement\"\xc2\x02\n" +
 	"\x13ElectLeadersRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12<\n" +
@@ -3217,7 +3577,7 @@ func file_kvorum_v1_topic_proto_rawDescGZIP() []byte {
 }
 
 var file_kvorum_v1_topic_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_kvorum_v1_topic_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
+var file_kvorum_v1_topic_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
 var file_kvorum_v1_topic_proto_goTypes = []any{
 	(ElectionType)(0),                                       // 0: kvorum.v1.ElectionType
 	(*ReplicaAssignment)(nil),                               // 1: kvorum.v1.ReplicaAssignment
@@ -3239,137 +3599,145 @@ var file_kvorum_v1_topic_proto_goTypes = []any{
 	(*ListTopicsRequest)(nil),                               // 17: kvorum.v1.ListTopicsRequest
 	(*ListTopicsResponse)(nil),                              // 18: kvorum.v1.ListTopicsResponse
 	(*GetTopicRequest)(nil),                                 // 19: kvorum.v1.GetTopicRequest
-	(*GetTopicResponse)(nil),                                // 20: kvorum.v1.GetTopicResponse
-	(*ElectLeadersRequest)(nil),                             // 21: kvorum.v1.ElectLeadersRequest
-	(*ElectLeadersResponse)(nil),                            // 22: kvorum.v1.ElectLeadersResponse
-	(*AlterPartitionReassignmentsRequest)(nil),              // 23: kvorum.v1.AlterPartitionReassignmentsRequest
-	(*AlterPartitionReassignmentsResponse)(nil),             // 24: kvorum.v1.AlterPartitionReassignmentsResponse
-	(*ListPartitionReassignmentsRequest)(nil),               // 25: kvorum.v1.ListPartitionReassignmentsRequest
-	(*PartitionDescription)(nil),                            // 26: kvorum.v1.PartitionDescription
-	(*ListPartitionReassignmentsResponse)(nil),              // 27: kvorum.v1.ListPartitionReassignmentsResponse
-	(*DescribePartitionsRequest)(nil),                       // 28: kvorum.v1.DescribePartitionsRequest
-	(*DescribePartitionsResponse)(nil),                      // 29: kvorum.v1.DescribePartitionsResponse
-	(*PlacementExplanation_BrokerVerdict)(nil),              // 30: kvorum.v1.PlacementExplanation.BrokerVerdict
-	(*CreateTopicsResponse_Result)(nil),                     // 31: kvorum.v1.CreateTopicsResponse.Result
-	(*DeleteTopicsResponse_Result)(nil),                     // 32: kvorum.v1.DeleteTopicsResponse.Result
-	(*CreatePartitionsRequest_Item)(nil),                    // 33: kvorum.v1.CreatePartitionsRequest.Item
-	(*CreatePartitionsResponse_Result)(nil),                 // 34: kvorum.v1.CreatePartitionsResponse.Result
-	(*AlterPartitionRequest_Item)(nil),                      // 35: kvorum.v1.AlterPartitionRequest.Item
-	(*AlterPartitionResponse_Result)(nil),                   // 36: kvorum.v1.AlterPartitionResponse.Result
-	(*ElectLeadersRequest_Item)(nil),                        // 37: kvorum.v1.ElectLeadersRequest.Item
-	(*ElectLeadersResponse_Result)(nil),                     // 38: kvorum.v1.ElectLeadersResponse.Result
-	(*AlterPartitionReassignmentsRequest_Item)(nil),         // 39: kvorum.v1.AlterPartitionReassignmentsRequest.Item
-	(*AlterPartitionReassignmentsResponse_Result)(nil),      // 40: kvorum.v1.AlterPartitionReassignmentsResponse.Result
-	(*ListPartitionReassignmentsResponse_Reassignment)(nil), // 41: kvorum.v1.ListPartitionReassignmentsResponse.Reassignment
-	(*WriteOptions)(nil),                                    // 42: kvorum.v1.WriteOptions
-	(*ResponseHeader)(nil),                                  // 43: kvorum.v1.ResponseHeader
-	(LeaderRecoveryState)(0),                                // 44: kvorum.v1.LeaderRecoveryState
-	(*PartitionOwner)(nil),                                  // 45: kvorum.v1.PartitionOwner
-	(*ReadOptions)(nil),                                     // 46: kvorum.v1.ReadOptions
-	(*PageRequest)(nil),                                     // 47: kvorum.v1.PageRequest
-	(*PageResponse)(nil),                                    // 48: kvorum.v1.PageResponse
-	(*ItemStatus)(nil),                                      // 49: kvorum.v1.ItemStatus
+	(*TopicPlacement)(nil),                                  // 20: kvorum.v1.TopicPlacement
+	(*GetTopicResponse)(nil),                                // 21: kvorum.v1.GetTopicResponse
+	(*ElectLeadersRequest)(nil),                             // 22: kvorum.v1.ElectLeadersRequest
+	(*ElectLeadersResponse)(nil),                            // 23: kvorum.v1.ElectLeadersResponse
+	(*AlterPartitionReassignmentsRequest)(nil),              // 24: kvorum.v1.AlterPartitionReassignmentsRequest
+	(*AlterPartitionReassignmentsResponse)(nil),             // 25: kvorum.v1.AlterPartitionReassignmentsResponse
+	(*ListPartitionReassignmentsRequest)(nil),               // 26: kvorum.v1.ListPartitionReassignmentsRequest
+	(*PartitionDescription)(nil),                            // 27: kvorum.v1.PartitionDescription
+	(*ListPartitionReassignmentsResponse)(nil),              // 28: kvorum.v1.ListPartitionReassignmentsResponse
+	(*DescribePartitionsRequest)(nil),                       // 29: kvorum.v1.DescribePartitionsRequest
+	(*DescribePartitionsResponse)(nil),                      // 30: kvorum.v1.DescribePartitionsResponse
+	(*PlacementExplanation_BrokerVerdict)(nil),              // 31: kvorum.v1.PlacementExplanation.BrokerVerdict
+	(*CreateTopicsResponse_Result)(nil),                     // 32: kvorum.v1.CreateTopicsResponse.Result
+	(*DeleteTopicsResponse_Result)(nil),                     // 33: kvorum.v1.DeleteTopicsResponse.Result
+	(*CreatePartitionsRequest_Item)(nil),                    // 34: kvorum.v1.CreatePartitionsRequest.Item
+	(*CreatePartitionsResponse_Result)(nil),                 // 35: kvorum.v1.CreatePartitionsResponse.Result
+	(*AlterPartitionRequest_Item)(nil),                      // 36: kvorum.v1.AlterPartitionRequest.Item
+	(*AlterPartitionResponse_Result)(nil),                   // 37: kvorum.v1.AlterPartitionResponse.Result
+	(*TopicPlacement_Node)(nil),                             // 38: kvorum.v1.TopicPlacement.Node
+	(*TopicPlacement_HotPartition)(nil),                     // 39: kvorum.v1.TopicPlacement.HotPartition
+	(*TopicPlacement_Move)(nil),                             // 40: kvorum.v1.TopicPlacement.Move
+	(*ElectLeadersRequest_Item)(nil),                        // 41: kvorum.v1.ElectLeadersRequest.Item
+	(*ElectLeadersResponse_Result)(nil),                     // 42: kvorum.v1.ElectLeadersResponse.Result
+	(*AlterPartitionReassignmentsRequest_Item)(nil),         // 43: kvorum.v1.AlterPartitionReassignmentsRequest.Item
+	(*AlterPartitionReassignmentsResponse_Result)(nil),      // 44: kvorum.v1.AlterPartitionReassignmentsResponse.Result
+	(*ListPartitionReassignmentsResponse_Reassignment)(nil), // 45: kvorum.v1.ListPartitionReassignmentsResponse.Reassignment
+	(*WriteOptions)(nil),                                    // 46: kvorum.v1.WriteOptions
+	(*ResponseHeader)(nil),                                  // 47: kvorum.v1.ResponseHeader
+	(LeaderRecoveryState)(0),                                // 48: kvorum.v1.LeaderRecoveryState
+	(*PartitionOwner)(nil),                                  // 49: kvorum.v1.PartitionOwner
+	(*ReadOptions)(nil),                                     // 50: kvorum.v1.ReadOptions
+	(*PageRequest)(nil),                                     // 51: kvorum.v1.PageRequest
+	(*PageResponse)(nil),                                    // 52: kvorum.v1.PageResponse
+	(*ItemStatus)(nil),                                      // 53: kvorum.v1.ItemStatus
 }
 var file_kvorum_v1_topic_proto_depIdxs = []int32{
 	1,  // 0: kvorum.v1.NewTopic.assignments:type_name -> kvorum.v1.ReplicaAssignment
 	3,  // 1: kvorum.v1.NewTopic.configs:type_name -> kvorum.v1.TopicConfig
-	30, // 2: kvorum.v1.PlacementExplanation.brokers:type_name -> kvorum.v1.PlacementExplanation.BrokerVerdict
+	31, // 2: kvorum.v1.PlacementExplanation.brokers:type_name -> kvorum.v1.PlacementExplanation.BrokerVerdict
 	2,  // 3: kvorum.v1.CreateTopicsRequest.topics:type_name -> kvorum.v1.NewTopic
-	42, // 4: kvorum.v1.CreateTopicsRequest.options:type_name -> kvorum.v1.WriteOptions
-	43, // 5: kvorum.v1.CreateTopicsResponse.header:type_name -> kvorum.v1.ResponseHeader
-	31, // 6: kvorum.v1.CreateTopicsResponse.results:type_name -> kvorum.v1.CreateTopicsResponse.Result
+	46, // 4: kvorum.v1.CreateTopicsRequest.options:type_name -> kvorum.v1.WriteOptions
+	47, // 5: kvorum.v1.CreateTopicsResponse.header:type_name -> kvorum.v1.ResponseHeader
+	32, // 6: kvorum.v1.CreateTopicsResponse.results:type_name -> kvorum.v1.CreateTopicsResponse.Result
 	7,  // 7: kvorum.v1.DeleteTopicsRequest.topics:type_name -> kvorum.v1.TopicRef
-	42, // 8: kvorum.v1.DeleteTopicsRequest.options:type_name -> kvorum.v1.WriteOptions
-	43, // 9: kvorum.v1.DeleteTopicsResponse.header:type_name -> kvorum.v1.ResponseHeader
-	32, // 10: kvorum.v1.DeleteTopicsResponse.results:type_name -> kvorum.v1.DeleteTopicsResponse.Result
-	33, // 11: kvorum.v1.CreatePartitionsRequest.topics:type_name -> kvorum.v1.CreatePartitionsRequest.Item
-	42, // 12: kvorum.v1.CreatePartitionsRequest.options:type_name -> kvorum.v1.WriteOptions
-	43, // 13: kvorum.v1.CreatePartitionsResponse.header:type_name -> kvorum.v1.ResponseHeader
-	34, // 14: kvorum.v1.CreatePartitionsResponse.results:type_name -> kvorum.v1.CreatePartitionsResponse.Result
-	35, // 15: kvorum.v1.AlterPartitionRequest.partitions:type_name -> kvorum.v1.AlterPartitionRequest.Item
-	42, // 16: kvorum.v1.AlterPartitionRequest.options:type_name -> kvorum.v1.WriteOptions
-	43, // 17: kvorum.v1.AlterPartitionResponse.header:type_name -> kvorum.v1.ResponseHeader
-	36, // 18: kvorum.v1.AlterPartitionResponse.results:type_name -> kvorum.v1.AlterPartitionResponse.Result
-	44, // 19: kvorum.v1.PartitionInfo.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
-	45, // 20: kvorum.v1.PartitionInfo.owner:type_name -> kvorum.v1.PartitionOwner
-	46, // 21: kvorum.v1.ListTopicsRequest.options:type_name -> kvorum.v1.ReadOptions
-	47, // 22: kvorum.v1.ListTopicsRequest.page:type_name -> kvorum.v1.PageRequest
-	43, // 23: kvorum.v1.ListTopicsResponse.header:type_name -> kvorum.v1.ResponseHeader
+	46, // 8: kvorum.v1.DeleteTopicsRequest.options:type_name -> kvorum.v1.WriteOptions
+	47, // 9: kvorum.v1.DeleteTopicsResponse.header:type_name -> kvorum.v1.ResponseHeader
+	33, // 10: kvorum.v1.DeleteTopicsResponse.results:type_name -> kvorum.v1.DeleteTopicsResponse.Result
+	34, // 11: kvorum.v1.CreatePartitionsRequest.topics:type_name -> kvorum.v1.CreatePartitionsRequest.Item
+	46, // 12: kvorum.v1.CreatePartitionsRequest.options:type_name -> kvorum.v1.WriteOptions
+	47, // 13: kvorum.v1.CreatePartitionsResponse.header:type_name -> kvorum.v1.ResponseHeader
+	35, // 14: kvorum.v1.CreatePartitionsResponse.results:type_name -> kvorum.v1.CreatePartitionsResponse.Result
+	36, // 15: kvorum.v1.AlterPartitionRequest.partitions:type_name -> kvorum.v1.AlterPartitionRequest.Item
+	46, // 16: kvorum.v1.AlterPartitionRequest.options:type_name -> kvorum.v1.WriteOptions
+	47, // 17: kvorum.v1.AlterPartitionResponse.header:type_name -> kvorum.v1.ResponseHeader
+	37, // 18: kvorum.v1.AlterPartitionResponse.results:type_name -> kvorum.v1.AlterPartitionResponse.Result
+	48, // 19: kvorum.v1.PartitionInfo.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
+	49, // 20: kvorum.v1.PartitionInfo.owner:type_name -> kvorum.v1.PartitionOwner
+	50, // 21: kvorum.v1.ListTopicsRequest.options:type_name -> kvorum.v1.ReadOptions
+	51, // 22: kvorum.v1.ListTopicsRequest.page:type_name -> kvorum.v1.PageRequest
+	47, // 23: kvorum.v1.ListTopicsResponse.header:type_name -> kvorum.v1.ResponseHeader
 	16, // 24: kvorum.v1.ListTopicsResponse.topics:type_name -> kvorum.v1.TopicInfo
-	48, // 25: kvorum.v1.ListTopicsResponse.page:type_name -> kvorum.v1.PageResponse
+	52, // 25: kvorum.v1.ListTopicsResponse.page:type_name -> kvorum.v1.PageResponse
 	7,  // 26: kvorum.v1.GetTopicRequest.topic:type_name -> kvorum.v1.TopicRef
-	46, // 27: kvorum.v1.GetTopicRequest.options:type_name -> kvorum.v1.ReadOptions
-	47, // 28: kvorum.v1.GetTopicRequest.page:type_name -> kvorum.v1.PageRequest
-	43, // 29: kvorum.v1.GetTopicResponse.header:type_name -> kvorum.v1.ResponseHeader
-	16, // 30: kvorum.v1.GetTopicResponse.topic:type_name -> kvorum.v1.TopicInfo
-	15, // 31: kvorum.v1.GetTopicResponse.partitions:type_name -> kvorum.v1.PartitionInfo
-	48, // 32: kvorum.v1.GetTopicResponse.page:type_name -> kvorum.v1.PageResponse
-	0,  // 33: kvorum.v1.ElectLeadersRequest.election_type:type_name -> kvorum.v1.ElectionType
-	37, // 34: kvorum.v1.ElectLeadersRequest.topics:type_name -> kvorum.v1.ElectLeadersRequest.Item
-	42, // 35: kvorum.v1.ElectLeadersRequest.options:type_name -> kvorum.v1.WriteOptions
-	43, // 36: kvorum.v1.ElectLeadersResponse.header:type_name -> kvorum.v1.ResponseHeader
-	38, // 37: kvorum.v1.ElectLeadersResponse.results:type_name -> kvorum.v1.ElectLeadersResponse.Result
-	39, // 38: kvorum.v1.AlterPartitionReassignmentsRequest.partitions:type_name -> kvorum.v1.AlterPartitionReassignmentsRequest.Item
-	42, // 39: kvorum.v1.AlterPartitionReassignmentsRequest.options:type_name -> kvorum.v1.WriteOptions
-	43, // 40: kvorum.v1.AlterPartitionReassignmentsResponse.header:type_name -> kvorum.v1.ResponseHeader
-	40, // 41: kvorum.v1.AlterPartitionReassignmentsResponse.results:type_name -> kvorum.v1.AlterPartitionReassignmentsResponse.Result
-	7,  // 42: kvorum.v1.ListPartitionReassignmentsRequest.topic:type_name -> kvorum.v1.TopicRef
-	46, // 43: kvorum.v1.ListPartitionReassignmentsRequest.options:type_name -> kvorum.v1.ReadOptions
-	47, // 44: kvorum.v1.ListPartitionReassignmentsRequest.page:type_name -> kvorum.v1.PageRequest
-	15, // 45: kvorum.v1.PartitionDescription.partition:type_name -> kvorum.v1.PartitionInfo
-	43, // 46: kvorum.v1.ListPartitionReassignmentsResponse.header:type_name -> kvorum.v1.ResponseHeader
-	41, // 47: kvorum.v1.ListPartitionReassignmentsResponse.reassignments:type_name -> kvorum.v1.ListPartitionReassignmentsResponse.Reassignment
-	48, // 48: kvorum.v1.ListPartitionReassignmentsResponse.page:type_name -> kvorum.v1.PageResponse
-	46, // 49: kvorum.v1.DescribePartitionsRequest.options:type_name -> kvorum.v1.ReadOptions
-	47, // 50: kvorum.v1.DescribePartitionsRequest.page:type_name -> kvorum.v1.PageRequest
-	7,  // 51: kvorum.v1.DescribePartitionsRequest.topic:type_name -> kvorum.v1.TopicRef
-	43, // 52: kvorum.v1.DescribePartitionsResponse.header:type_name -> kvorum.v1.ResponseHeader
-	26, // 53: kvorum.v1.DescribePartitionsResponse.partitions:type_name -> kvorum.v1.PartitionDescription
-	48, // 54: kvorum.v1.DescribePartitionsResponse.page:type_name -> kvorum.v1.PageResponse
-	49, // 55: kvorum.v1.CreateTopicsResponse.Result.status:type_name -> kvorum.v1.ItemStatus
-	1,  // 56: kvorum.v1.CreateTopicsResponse.Result.assignments:type_name -> kvorum.v1.ReplicaAssignment
-	4,  // 57: kvorum.v1.CreateTopicsResponse.Result.explanation:type_name -> kvorum.v1.PlacementExplanation
-	49, // 58: kvorum.v1.DeleteTopicsResponse.Result.status:type_name -> kvorum.v1.ItemStatus
-	1,  // 59: kvorum.v1.CreatePartitionsRequest.Item.assignments:type_name -> kvorum.v1.ReplicaAssignment
-	49, // 60: kvorum.v1.CreatePartitionsResponse.Result.status:type_name -> kvorum.v1.ItemStatus
-	1,  // 61: kvorum.v1.CreatePartitionsResponse.Result.assignments:type_name -> kvorum.v1.ReplicaAssignment
-	4,  // 62: kvorum.v1.CreatePartitionsResponse.Result.explanation:type_name -> kvorum.v1.PlacementExplanation
-	12, // 63: kvorum.v1.AlterPartitionRequest.Item.new_isr:type_name -> kvorum.v1.IsrMember
-	44, // 64: kvorum.v1.AlterPartitionRequest.Item.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
-	49, // 65: kvorum.v1.AlterPartitionResponse.Result.status:type_name -> kvorum.v1.ItemStatus
-	15, // 66: kvorum.v1.AlterPartitionResponse.Result.partition:type_name -> kvorum.v1.PartitionInfo
-	7,  // 67: kvorum.v1.ElectLeadersRequest.Item.topic:type_name -> kvorum.v1.TopicRef
-	49, // 68: kvorum.v1.ElectLeadersResponse.Result.status:type_name -> kvorum.v1.ItemStatus
-	15, // 69: kvorum.v1.ElectLeadersResponse.Result.partition:type_name -> kvorum.v1.PartitionInfo
-	7,  // 70: kvorum.v1.AlterPartitionReassignmentsRequest.Item.topic:type_name -> kvorum.v1.TopicRef
-	49, // 71: kvorum.v1.AlterPartitionReassignmentsResponse.Result.status:type_name -> kvorum.v1.ItemStatus
-	15, // 72: kvorum.v1.AlterPartitionReassignmentsResponse.Result.partition:type_name -> kvorum.v1.PartitionInfo
-	15, // 73: kvorum.v1.ListPartitionReassignmentsResponse.Reassignment.partition:type_name -> kvorum.v1.PartitionInfo
-	5,  // 74: kvorum.v1.TopicService.CreateTopics:input_type -> kvorum.v1.CreateTopicsRequest
-	8,  // 75: kvorum.v1.TopicService.DeleteTopics:input_type -> kvorum.v1.DeleteTopicsRequest
-	10, // 76: kvorum.v1.TopicService.CreatePartitions:input_type -> kvorum.v1.CreatePartitionsRequest
-	13, // 77: kvorum.v1.TopicService.AlterPartition:input_type -> kvorum.v1.AlterPartitionRequest
-	17, // 78: kvorum.v1.TopicService.ListTopics:input_type -> kvorum.v1.ListTopicsRequest
-	19, // 79: kvorum.v1.TopicService.GetTopic:input_type -> kvorum.v1.GetTopicRequest
-	21, // 80: kvorum.v1.TopicService.ElectLeaders:input_type -> kvorum.v1.ElectLeadersRequest
-	23, // 81: kvorum.v1.TopicService.AlterPartitionReassignments:input_type -> kvorum.v1.AlterPartitionReassignmentsRequest
-	25, // 82: kvorum.v1.TopicService.ListPartitionReassignments:input_type -> kvorum.v1.ListPartitionReassignmentsRequest
-	28, // 83: kvorum.v1.TopicService.DescribePartitions:input_type -> kvorum.v1.DescribePartitionsRequest
-	6,  // 84: kvorum.v1.TopicService.CreateTopics:output_type -> kvorum.v1.CreateTopicsResponse
-	9,  // 85: kvorum.v1.TopicService.DeleteTopics:output_type -> kvorum.v1.DeleteTopicsResponse
-	11, // 86: kvorum.v1.TopicService.CreatePartitions:output_type -> kvorum.v1.CreatePartitionsResponse
-	14, // 87: kvorum.v1.TopicService.AlterPartition:output_type -> kvorum.v1.AlterPartitionResponse
-	18, // 88: kvorum.v1.TopicService.ListTopics:output_type -> kvorum.v1.ListTopicsResponse
-	20, // 89: kvorum.v1.TopicService.GetTopic:output_type -> kvorum.v1.GetTopicResponse
-	22, // 90: kvorum.v1.TopicService.ElectLeaders:output_type -> kvorum.v1.ElectLeadersResponse
-	24, // 91: kvorum.v1.TopicService.AlterPartitionReassignments:output_type -> kvorum.v1.AlterPartitionReassignmentsResponse
-	27, // 92: kvorum.v1.TopicService.ListPartitionReassignments:output_type -> kvorum.v1.ListPartitionReassignmentsResponse
-	29, // 93: kvorum.v1.TopicService.DescribePartitions:output_type -> kvorum.v1.DescribePartitionsResponse
-	84, // [84:94] is the sub-list for method output_type
-	74, // [74:84] is the sub-list for method input_type
-	74, // [74:74] is the sub-list for extension type_name
-	74, // [74:74] is the sub-list for extension extendee
-	0,  // [0:74] is the sub-list for field type_name
+	50, // 27: kvorum.v1.GetTopicRequest.options:type_name -> kvorum.v1.ReadOptions
+	51, // 28: kvorum.v1.GetTopicRequest.page:type_name -> kvorum.v1.PageRequest
+	38, // 29: kvorum.v1.TopicPlacement.nodes:type_name -> kvorum.v1.TopicPlacement.Node
+	39, // 30: kvorum.v1.TopicPlacement.hottest:type_name -> kvorum.v1.TopicPlacement.HotPartition
+	40, // 31: kvorum.v1.TopicPlacement.moves:type_name -> kvorum.v1.TopicPlacement.Move
+	47, // 32: kvorum.v1.GetTopicResponse.header:type_name -> kvorum.v1.ResponseHeader
+	16, // 33: kvorum.v1.GetTopicResponse.topic:type_name -> kvorum.v1.TopicInfo
+	15, // 34: kvorum.v1.GetTopicResponse.partitions:type_name -> kvorum.v1.PartitionInfo
+	52, // 35: kvorum.v1.GetTopicResponse.page:type_name -> kvorum.v1.PageResponse
+	20, // 36: kvorum.v1.GetTopicResponse.placement:type_name -> kvorum.v1.TopicPlacement
+	0,  // 37: kvorum.v1.ElectLeadersRequest.election_type:type_name -> kvorum.v1.ElectionType
+	41, // 38: kvorum.v1.ElectLeadersRequest.topics:type_name -> kvorum.v1.ElectLeadersRequest.Item
+	46, // 39: kvorum.v1.ElectLeadersRequest.options:type_name -> kvorum.v1.WriteOptions
+	47, // 40: kvorum.v1.ElectLeadersResponse.header:type_name -> kvorum.v1.ResponseHeader
+	42, // 41: kvorum.v1.ElectLeadersResponse.results:type_name -> kvorum.v1.ElectLeadersResponse.Result
+	43, // 42: kvorum.v1.AlterPartitionReassignmentsRequest.partitions:type_name -> kvorum.v1.AlterPartitionReassignmentsRequest.Item
+	46, // 43: kvorum.v1.AlterPartitionReassignmentsRequest.options:type_name -> kvorum.v1.WriteOptions
+	47, // 44: kvorum.v1.AlterPartitionReassignmentsResponse.header:type_name -> kvorum.v1.ResponseHeader
+	44, // 45: kvorum.v1.AlterPartitionReassignmentsResponse.results:type_name -> kvorum.v1.AlterPartitionReassignmentsResponse.Result
+	7,  // 46: kvorum.v1.ListPartitionReassignmentsRequest.topic:type_name -> kvorum.v1.TopicRef
+	50, // 47: kvorum.v1.ListPartitionReassignmentsRequest.options:type_name -> kvorum.v1.ReadOptions
+	51, // 48: kvorum.v1.ListPartitionReassignmentsRequest.page:type_name -> kvorum.v1.PageRequest
+	15, // 49: kvorum.v1.PartitionDescription.partition:type_name -> kvorum.v1.PartitionInfo
+	47, // 50: kvorum.v1.ListPartitionReassignmentsResponse.header:type_name -> kvorum.v1.ResponseHeader
+	45, // 51: kvorum.v1.ListPartitionReassignmentsResponse.reassignments:type_name -> kvorum.v1.ListPartitionReassignmentsResponse.Reassignment
+	52, // 52: kvorum.v1.ListPartitionReassignmentsResponse.page:type_name -> kvorum.v1.PageResponse
+	50, // 53: kvorum.v1.DescribePartitionsRequest.options:type_name -> kvorum.v1.ReadOptions
+	51, // 54: kvorum.v1.DescribePartitionsRequest.page:type_name -> kvorum.v1.PageRequest
+	7,  // 55: kvorum.v1.DescribePartitionsRequest.topic:type_name -> kvorum.v1.TopicRef
+	47, // 56: kvorum.v1.DescribePartitionsResponse.header:type_name -> kvorum.v1.ResponseHeader
+	27, // 57: kvorum.v1.DescribePartitionsResponse.partitions:type_name -> kvorum.v1.PartitionDescription
+	52, // 58: kvorum.v1.DescribePartitionsResponse.page:type_name -> kvorum.v1.PageResponse
+	53, // 59: kvorum.v1.CreateTopicsResponse.Result.status:type_name -> kvorum.v1.ItemStatus
+	1,  // 60: kvorum.v1.CreateTopicsResponse.Result.assignments:type_name -> kvorum.v1.ReplicaAssignment
+	4,  // 61: kvorum.v1.CreateTopicsResponse.Result.explanation:type_name -> kvorum.v1.PlacementExplanation
+	53, // 62: kvorum.v1.DeleteTopicsResponse.Result.status:type_name -> kvorum.v1.ItemStatus
+	1,  // 63: kvorum.v1.CreatePartitionsRequest.Item.assignments:type_name -> kvorum.v1.ReplicaAssignment
+	53, // 64: kvorum.v1.CreatePartitionsResponse.Result.status:type_name -> kvorum.v1.ItemStatus
+	1,  // 65: kvorum.v1.CreatePartitionsResponse.Result.assignments:type_name -> kvorum.v1.ReplicaAssignment
+	4,  // 66: kvorum.v1.CreatePartitionsResponse.Result.explanation:type_name -> kvorum.v1.PlacementExplanation
+	12, // 67: kvorum.v1.AlterPartitionRequest.Item.new_isr:type_name -> kvorum.v1.IsrMember
+	48, // 68: kvorum.v1.AlterPartitionRequest.Item.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
+	53, // 69: kvorum.v1.AlterPartitionResponse.Result.status:type_name -> kvorum.v1.ItemStatus
+	15, // 70: kvorum.v1.AlterPartitionResponse.Result.partition:type_name -> kvorum.v1.PartitionInfo
+	7,  // 71: kvorum.v1.ElectLeadersRequest.Item.topic:type_name -> kvorum.v1.TopicRef
+	53, // 72: kvorum.v1.ElectLeadersResponse.Result.status:type_name -> kvorum.v1.ItemStatus
+	15, // 73: kvorum.v1.ElectLeadersResponse.Result.partition:type_name -> kvorum.v1.PartitionInfo
+	7,  // 74: kvorum.v1.AlterPartitionReassignmentsRequest.Item.topic:type_name -> kvorum.v1.TopicRef
+	53, // 75: kvorum.v1.AlterPartitionReassignmentsResponse.Result.status:type_name -> kvorum.v1.ItemStatus
+	15, // 76: kvorum.v1.AlterPartitionReassignmentsResponse.Result.partition:type_name -> kvorum.v1.PartitionInfo
+	15, // 77: kvorum.v1.ListPartitionReassignmentsResponse.Reassignment.partition:type_name -> kvorum.v1.PartitionInfo
+	5,  // 78: kvorum.v1.TopicService.CreateTopics:input_type -> kvorum.v1.CreateTopicsRequest
+	8,  // 79: kvorum.v1.TopicService.DeleteTopics:input_type -> kvorum.v1.DeleteTopicsRequest
+	10, // 80: kvorum.v1.TopicService.CreatePartitions:input_type -> kvorum.v1.CreatePartitionsRequest
+	13, // 81: kvorum.v1.TopicService.AlterPartition:input_type -> kvorum.v1.AlterPartitionRequest
+	17, // 82: kvorum.v1.TopicService.ListTopics:input_type -> kvorum.v1.ListTopicsRequest
+	19, // 83: kvorum.v1.TopicService.GetTopic:input_type -> kvorum.v1.GetTopicRequest
+	22, // 84: kvorum.v1.TopicService.ElectLeaders:input_type -> kvorum.v1.ElectLeadersRequest
+	24, // 85: kvorum.v1.TopicService.AlterPartitionReassignments:input_type -> kvorum.v1.AlterPartitionReassignmentsRequest
+	26, // 86: kvorum.v1.TopicService.ListPartitionReassignments:input_type -> kvorum.v1.ListPartitionReassignmentsRequest
+	29, // 87: kvorum.v1.TopicService.DescribePartitions:input_type -> kvorum.v1.DescribePartitionsRequest
+	6,  // 88: kvorum.v1.TopicService.CreateTopics:output_type -> kvorum.v1.CreateTopicsResponse
+	9,  // 89: kvorum.v1.TopicService.DeleteTopics:output_type -> kvorum.v1.DeleteTopicsResponse
+	11, // 90: kvorum.v1.TopicService.CreatePartitions:output_type -> kvorum.v1.CreatePartitionsResponse
+	14, // 91: kvorum.v1.TopicService.AlterPartition:output_type -> kvorum.v1.AlterPartitionResponse
+	18, // 92: kvorum.v1.TopicService.ListTopics:output_type -> kvorum.v1.ListTopicsResponse
+	21, // 93: kvorum.v1.TopicService.GetTopic:output_type -> kvorum.v1.GetTopicResponse
+	23, // 94: kvorum.v1.TopicService.ElectLeaders:output_type -> kvorum.v1.ElectLeadersResponse
+	25, // 95: kvorum.v1.TopicService.AlterPartitionReassignments:output_type -> kvorum.v1.AlterPartitionReassignmentsResponse
+	28, // 96: kvorum.v1.TopicService.ListPartitionReassignments:output_type -> kvorum.v1.ListPartitionReassignmentsResponse
+	30, // 97: kvorum.v1.TopicService.DescribePartitions:output_type -> kvorum.v1.DescribePartitionsResponse
+	88, // [88:98] is the sub-list for method output_type
+	78, // [78:88] is the sub-list for method input_type
+	78, // [78:78] is the sub-list for extension type_name
+	78, // [78:78] is the sub-list for extension extendee
+	0,  // [0:78] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_topic_proto_init() }
@@ -3384,15 +3752,15 @@ func file_kvorum_v1_topic_proto_init() {
 		(*TopicRef_Name)(nil),
 		(*TopicRef_TopicId)(nil),
 	}
-	file_kvorum_v1_topic_proto_msgTypes[22].OneofWrappers = []any{}
-	file_kvorum_v1_topic_proto_msgTypes[27].OneofWrappers = []any{}
+	file_kvorum_v1_topic_proto_msgTypes[23].OneofWrappers = []any{}
+	file_kvorum_v1_topic_proto_msgTypes[28].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_topic_proto_rawDesc), len(file_kvorum_v1_topic_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   41,
+			NumMessages:   45,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
