@@ -60,7 +60,7 @@ bool LeaseState::Apply(const Renewal& renewal, const v1::ClaimPartitionsResponse
     return has_ended(token) || (token > request.highest_token() && !listed.contains(token));
   });
   const bool has_released_some = table.SetRevoked(revoked, now) < revoked.size();
-  table.SetIncoming(ToShards(response.incoming()));
+  table.SetIncoming(ToShards(response.incoming()), ToShards(response.standby()));
   // The remaining tenth allows for a controller whose clock runs faster than this one.
   table.SetValidUntil(renewal.sent + terms_.lease * 9 / 10);
   ready_until_ = response.is_fenced() ? Time::min() : table.valid_until();

@@ -1,6 +1,7 @@
 #include "client/cpp/src/partition_table.h"
 
 #include <algorithm>
+#include <cmath>
 
 namespace kvorum::client {
 namespace {
@@ -95,7 +96,7 @@ void PartitionTable::LoseIf(const std::function<bool(const Shard&, int64_t)>& is
 
 void PartitionTable::LoseAll() {
   LoseIf([](const Shard& /*shard*/, int64_t /*token*/) { return true; });
-  SetIncoming({});
+  SetIncoming({}, {});
 }
 
 void PartitionTable::LoseIfExpired(Time now) {
@@ -132,15 +133,32 @@ void PartitionTable::EndClaims(const std::function<bool(int64_t)>& has_ended) {
   }
 }
 
-void PartitionTable::SetIncoming(std::set<Shard> shards) {
-  std::erase_if(shards, [this](const Shard& shard) { return declined_shards_.contains(shard); });
+void PartitionTable::SetIncoming(const std::set<Shard>& incoming, const std::set<Shard>& standbys) {
+  std::map<Shard, bool> shards;
+  for (const bool is_standby : {false, true}) {
+    for (const Shard& shard : is_standby ? standbys : incoming) {
+      if (!declined_shards_.contains(shard)) {
+        shards.emplace(shard, is_standby);
+      }
+    }
+  }
   std::vector<Shard> changed;
-  std::ranges::set_difference(incoming_, shards, std::back_inserter(changed));
-  std::ranges::set_difference(shards, incoming_, std::back_inserter(changed));
+  for (const auto& [shard, is_standby] : incoming_) {
+    if (!shards.contains(shard)) {
+      changed.push_back(shard);
+    }
+  }
+  for (const auto& [shard, is_standby] : shards) {
+    if (const auto old = incoming_.find(shard);
+        old == incoming_.end() || old->second != is_standby) {
+      changed.push_back(shard);
+    }
+  }
   incoming_ = std::move(shards);
   for (const Shard& shard : changed) {
     Row& row = RowOf(shard);
     row.incoming = incoming_.contains(shard) ? std::optional(shard) : std::nullopt;
+    row.is_standby = row.incoming.has_value() && incoming_.at(shard);
     Schedule(row);
   }
 }
@@ -152,8 +170,8 @@ std::optional<PartitionTable::Task> PartitionTable::Start(const Group& group, Ti
   if (!HasWork(group)) {
     return std::nullopt;
   }
-  Row& row = *queues_[queues_[group[0]].empty() ? group[1] : group[0]].begin()->second;
-  Task task{.step = row.step, .start = now};
+  Row& row = *NextRow(group);
+  Task task{.step = row.step == kPrepareStandby ? kPrepare : row.step, .start = now};
   if (row.step == kOpen) {
     row.current = std::exchange(row.queued, std::nullopt);
     task.needs_preparing = has_on_prepare_ && !row.prepared.has_value();
@@ -226,6 +244,7 @@ void PartitionTable::Report(Time lease, Time now, v1::ClaimPartitionsRequest& re
     Enqueue(*queues_[kPrepared].begin()->second, kReady);
   }
   v1::NodeProgress& progress = *request.mutable_progress();
+  progress.set_accepts_standbys(true);
   const auto add = [&](const std::optional<Tenure>& tenure) {
     if (!tenure.has_value()) {
       return;
@@ -242,6 +261,8 @@ void PartitionTable::Report(Time lease, Time now, v1::ClaimPartitionsRequest& re
     add(row.queued);
     if (row.step == kReady) {
       AddToSets(row.incoming.value(), *progress.mutable_ready());
+    } else if (row.step == kStandby) {
+      AddToSets(row.incoming.value(), *progress.mutable_prepared_standbys());
     }
   }
   for (const Task& task : StartedBefore({kOpen, kOpen}, now - lease)) {
@@ -254,6 +275,26 @@ void PartitionTable::Report(Time lease, Time now, v1::ClaimPartitionsRequest& re
   }
 }
 
+void PartitionTable::AddLoad(const Grant& grant, double amount) {
+  if (const auto row = rows_.find({grant.topic, grant.partition}); row != rows_.end()) {
+    std::optional<Tenure>& tenure = row->second.current;
+    if (tenure.has_value() && tenure->token == grant.token && !tenure->is_lost && amount > 0 &&
+        std::isfinite(tenure->load + amount)) {
+      tenure->load += amount;
+    }
+  }
+}
+
+void PartitionTable::ReportLoad(Time now, v1::LoadReport& report) const {
+  report.set_clock_ms(std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
+  for (const auto& [key, row] : rows_) {
+    if (row.current.has_value() && row.current->load > 0) {
+      report.add_tokens(row.current->token);
+      report.add_totals(row.current->load);
+    }
+  }
+}
+
 void PartitionTable::Acknowledge(const v1::ClaimPartitionsRequest& request) {
   for (const int64_t token : request.declined_tokens()) {
     declined_tokens_.erase(token);
@@ -261,6 +302,11 @@ void PartitionTable::Acknowledge(const v1::ClaimPartitionsRequest& request) {
   for (const Shard& shard : ToShards(request.progress().declined())) {
     declined_shards_.erase(shard);
   }
+}
+
+bool PartitionTable::IsPreparedStandby(const Shard& shard) const {
+  const auto row = rows_.find({shard.topic, shard.partition});
+  return row != rows_.end() && row->second.step == kStandby;
 }
 
 // An `on_lost` has one lease. An `on_gained` is reported as stalled after one lease, and the
@@ -290,7 +336,7 @@ std::vector<PartitionTable::Task> PartitionTable::StartedBefore(const Group& ste
                                                                 Time time) const {
   std::vector<Task> tasks;
   for (const auto& [key, task] : running_) {
-    if ((task.step == steps[0] || task.step == steps[1]) && task.start < time) {
+    if (task.step >= steps[0] && task.step <= steps[1] && task.start < time) {
       tasks.push_back(task);
     }
   }
@@ -328,6 +374,15 @@ PartitionTable::Row& PartitionTable::RowOf(const Shard& shard) {
   return entry->second;
 }
 
+PartitionTable::Row* PartitionTable::NextRow(const Group& group) const {
+  for (size_t step = group[0]; step <= group[1]; ++step) {
+    if (!queues_[step].empty()) {
+      return queues_[step].begin()->second;
+    }
+  }
+  return nullptr;
+}
+
 void PartitionTable::ChangeRows(const std::function<bool(Row&)>& change) {
   for (auto next = rows_.begin(); next != rows_.end();) {
     if (Row& row = (next++)->second; change(row)) {
@@ -344,7 +399,8 @@ void PartitionTable::Lose(Tenure& tenure) {
 
 void PartitionTable::Decline(Row& row) {
   if (row.incoming.has_value()) {
-    declined_shards_.insert(incoming_.extract(*row.incoming));
+    declined_shards_.insert(*row.incoming);
+    incoming_.erase(*row.incoming);
   }
   if (row.queued.has_value()) {
     declined_tokens_.insert(row.queued->token);
@@ -377,7 +433,10 @@ PartitionTable::Step PartitionTable::NextStep(const Row& row) const {
     return kNone;
   }
   if (has_on_prepare_ && !row.prepared.has_value()) {
-    return kPrepare;
+    return row.is_standby ? kPrepareStandby : kPrepare;
+  }
+  if (row.is_standby) {
+    return kStandby;
   }
   return row.step == kReady ? kReady : kPrepared;
 }

@@ -21,13 +21,24 @@ class PartitionTable {
  public:
   using Time = std::chrono::nanoseconds;
 
-  // The queue in which a partition waits. The first four are for callbacks. A prepared partition
-  // becomes ready when the node has the capacity to open it.
-  enum Step : uint8_t { kClose, kOpen, kCancel, kPrepare, kPrepared, kReady, kNone };
-  // Each group has its own `concurrency` slots, and its first step takes precedence.
+  // The queue in which a partition waits. The first five are for callbacks. A prepared partition
+  // becomes ready when the node has the capacity to open it, unless it is only a standby.
+  enum Step : uint8_t {
+    kClose,
+    kOpen,
+    kCancel,
+    kPrepare,
+    kPrepareStandby,  // its task has the step kPrepare
+    kPrepared,
+    kReady,
+    kStandby,
+    kNone
+  };
+  // The first and last of a range of steps. Each group has its own `concurrency` slots, and its
+  // earlier steps take precedence.
   using Group = std::array<Step, 2>;
   static constexpr Group kServing = {kClose, kOpen};
-  static constexpr Group kPreparing = {kCancel, kPrepare};
+  static constexpr Group kPreparing = {kCancel, kPrepareStandby};
 
   // A running callback.
   struct Task {
@@ -60,15 +71,14 @@ class PartitionTable {
   size_t SetRevoked(const std::set<int64_t>& tokens, Time now);
   // Notes the claims that the controller no longer holds. No other node waits for these.
   void EndClaims(const std::function<bool(int64_t token)>& has_ended);
-  void SetIncoming(std::set<Shard> shards);
+  // Sets the partitions to prepare. One that changes between the two sets stays prepared.
+  void SetIncoming(const std::set<Shard>& incoming, const std::set<Shard>& standbys);
   void SetValidUntil(Time end) { valid_until_ = end; }
   Time valid_until() const { return valid_until_; }
   void LoseIfExpired(Time now);
 
   // --- callbacks ---
-  bool HasWork(const Group& group) const {
-    return !queues_[group[0]].empty() || !queues_[group[1]].empty();
-  }
+  bool HasWork(const Group& group) const { return NextRow(group) != nullptr; }
   // Returns the group's next task, which must be passed to Finish or AbandonIfEnded.
   std::optional<Task> Start(const Group& group, Time now);
   // Ends a kOpen task after its `on_prepare`, if the grant has ended meanwhile. Returns true if so.
@@ -79,10 +89,14 @@ class PartitionTable {
   void DeclinePreparationsBefore(Time latest_start);
   // Sets the tokens and the progress of `request`.
   void Report(Time lease, Time now, v1::ClaimPartitionsRequest& request);
+  // Adds to the grant's total, unless the grant has ended or `amount` is negative or not finite.
+  void AddLoad(const Grant& grant, double amount);
+  void ReportLoad(Time now, v1::LoadReport& report) const;
   // Forgets the declines that the controller has received.
   void Acknowledge(const v1::ClaimPartitionsRequest& request);
   // Returns true if the next report has another ready partition.
   bool CanPromote(Time now) const { return !queues_[kPrepared].empty() && SpareCapacity(now) > 0; }
+  bool IsPreparedStandby(const Shard& shard) const;
   // Returns true if the node must let its lease expire.
   bool IsStuck(Time lease, Time now) const;
 
@@ -98,6 +112,7 @@ class PartitionTable {
     bool has_claim = true;          // see EndClaims
     Time revoked_at = Time::max();  // since when the controller has asked for its release
     std::stop_source loss{std::nostopstate};
+    double load = 0;
 
     bool must_close() const { return is_lost || revoked_at != Time::max(); }
   };
@@ -108,12 +123,15 @@ class PartitionTable {
     std::optional<Tenure> current;  // its opening has begun
     std::optional<Tenure> queued;
     std::optional<Shard> incoming;
+    bool is_standby = false;        // `incoming` is only a standby
     std::optional<Shard> prepared;  // `on_gained` or `on_cancelled` must follow
     Step step = kNone;
     uint64_t place = 0;  // in the queue of `step`
   };
 
   Row& RowOf(const Shard& shard);
+  // Returns the row that the group serves next, or null.
+  Row* NextRow(const Group& group) const;
   // Calls `change` for each row, and schedules those for which it returns true.
   void ChangeRows(const std::function<bool(Row&)>& change);
   void Lose(Tenure& tenure);
@@ -132,7 +150,7 @@ class PartitionTable {
   std::array<std::map<uint64_t, Row*>, kNone> queues_;
   uint64_t last_place_ = 0;
   std::map<Key, Task> running_;
-  std::set<Shard> incoming_;
+  std::map<Shard, bool> incoming_;  // true for a standby
   std::set<int64_t> declined_tokens_;
   std::set<Shard> declined_shards_;
   std::map<std::string, int32_t> partition_counts_;
