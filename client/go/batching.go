@@ -97,41 +97,28 @@ type batcher struct {
 
 // send makes one attempt of a call, in a batch if other calls overlap it. If isForwarded is true,
 // the address is the only one, and may be that of a proxy or a follower.
-func (b *batcher) send(ctx context.Context, c *call, isForwarded bool) *Error {
+func (b *batcher) send(c *call, isForwarded bool) *Error {
 	gate, join := &b.gets, b.get
 	if c.batchKind == batchedWrite {
 		gate, join = &b.writes, b.write
 	}
 	defer gate.leave()
 	if gate.enter() {
-		failure := join(ctx, c)
+		failure := join(c)
 		if isForwarded && failure != nil && failure.Reason == Reason(v1.ErrorReason_NOT_CONTROLLER) && !failure.mayBeExecuted {
 			gate.noteRefusal() // a follower forwards only unary calls
 		} else if failure != errSendSingly {
 			return failure
 		}
 	}
-	return c.sendSingly(ctx, b.conn, isForwarded)
-}
-
-// await returns false if ctx or the attempt's timeout ends before done.
-func await(ctx context.Context, done <-chan struct{}) bool {
-	timer := time.NewTimer(defaultAttemptTimeout)
-	defer timer.Stop()
-	select {
-	case <-done:
-		return true
-	case <-ctx.Done():
-	case <-timer.C:
-	}
-	return false
+	return c.sendSingly(b.conn, isForwarded)
 }
 
 // unanswered returns the error of an attempt for which await has returned false.
-func unanswered(ctx context.Context, wasSent bool) *Error {
+func unanswered(scope *callScope, wasSent bool) *Error {
 	failure := &Error{Code: codes.DeadlineExceeded, Message: "no answer in time", isRetriable: true}
-	if ctx.Err() != nil {
-		failure = contextError(ctx)
+	if scope.err() != nil {
+		failure = contextError(scope.context())
 	}
 	failure.mayBeExecuted = wasSent
 	return failure

@@ -270,6 +270,32 @@ func TestCancellingASentWriteLeavesItsOutcomeUnknown(t *testing.T) {
 	wantPut(t.Context(), t, client, "a", 2)
 }
 
+func TestABatchedCallEndsWithTheClientAndWithItsTimeout(t *testing.T) {
+	for _, want := range []error{ErrClosed, context.DeadlineExceeded} {
+		arrived := make(chan struct{}, 1)
+		client := busyClient(t, &scripted{onPipeline: answerWrites(func(r *v1.PutEntryRequest) *v1.PipelinedResult {
+			if r.Key == "unanswered" {
+				arrived <- struct{}{}
+				return nil
+			}
+			return accept(r)
+		})}, Config{})
+		wantPut(t.Context(), t, client, "a", 2)
+		if want == ErrClosed {
+			go func() {
+				<-arrived
+				client.end(ErrClosed) // Close would also end the pipeline
+			}()
+		} else {
+			client.config.Timeout = 20 * time.Millisecond
+		}
+		start := time.Now()
+		if _, err := client.Put(t.Context(), "unanswered", nil); !errors.Is(err, want) || time.Since(start) >= defaultAttemptTimeout {
+			t.Error(want, err, time.Since(start))
+		}
+	}
+}
+
 func TestATimeoutRetiresThePipelineAndAnIdleOneIsClosed(t *testing.T) {
 	s, closed := &scripted{}, make(chan struct{})
 	s.onPipeline = func(stream writeStream) error {

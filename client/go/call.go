@@ -38,6 +38,7 @@ var (
 // call is the state of one unary call across its attempts.
 type call struct {
 	client         *Client
+	scope          callScope
 	method         string
 	request        proto.Message
 	response       any
@@ -49,36 +50,46 @@ type call struct {
 	deduplicated   *v1.WriteOptions // those of request, if it has a request id
 	firstLost      time.Time        // the start of the first attempt with an unknown outcome
 	wasRefused     bool             // by a follower
+	isPrivate      bool             // the user sees neither message, so they need no copies, and response can be replaced
 }
 
 // Invoke sends a call to the leader, and retries it until the deadline when that is safe. It adds
 // a request id to a copy of each write. Its errors have the type [*Error].
 func (c *Client) Invoke(ctx context.Context, method string, request, response any, options ...grpc.CallOption) error {
-	ctx, cancel := untilEither(ctx, c.life)
-	defer cancel()
-	return c.invoke(ctx, method, request, response, options...)
+	one := &call{client: c, method: method, response: response, options: options}
+	return one.invoke(ctx, c.life, request)
 }
 
 // invoke also works while the client is closing.
 func (c *Client) invoke(ctx context.Context, method string, request, response any, options ...grpc.CallOption) error {
-	if _, hasDeadline := ctx.Deadline(); !hasDeadline {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, c.config.Timeout)
-		defer cancel()
-	}
 	one := &call{client: c, method: method, response: response, options: options}
-	if err := one.prepare(ctx, request); err != nil {
+	return one.invoke(ctx, context.Background(), request)
+}
+
+// invokePrivately is like Invoke, but it changes request, and its result must not be changed.
+func invokePrivately[Response any](ctx context.Context, c *Client, method string, request proto.Message) (*Response, error) {
+	one := &call{client: c, method: method, response: new(Response), isPrivate: true}
+	if err := one.invoke(ctx, c.life, request); err != nil {
+		return nil, err
+	}
+	return one.response.(*Response), nil
+}
+
+func (c *call) invoke(ctx, life context.Context, request any) error {
+	c.scope = newCallScope(ctx, life, c.client.config.Timeout)
+	defer c.scope.close()
+	if err := c.prepare(ctx, request); err != nil {
 		return err
 	}
-	failure := one.run(ctx)
+	failure := c.run()
 	if failure == nil {
-		c.notePosition(response)
-		return checkSelection(request, response)
+		c.client.notePosition(c.response)
+		return checkSelection(request, c.response)
 	}
 	// Only a controller's final answer settles the outcome of a lost attempt.
 	isSettled := failure.Reason != 0 && !failure.isRetriable && !failure.mayBeExecuted &&
 		!hasReason(failure, v1.ErrorReason_REQUEST_TIMED_OUT)
-	if one.isWrite && !one.firstLost.IsZero() && !isSettled {
+	if c.isWrite && !c.firstLost.IsZero() && !isSettled {
 		failure.markOutcomeUnknown()
 	}
 	return failure
@@ -95,12 +106,16 @@ func (c *call) prepare(ctx context.Context, request any) error {
 	if size > maxRequestBytes {
 		return invalidArgument("the request has %d bytes, and the limit is %d", size, maxRequestBytes)
 	}
-	message := given.ProtoReflect().New()
-	c.request = message.Interface()
-	proto.Merge(c.request, given)
+	if c.request = given; !c.isPrivate {
+		c.request = given.ProtoReflect().New().Interface()
+		proto.Merge(c.request, given)
+	}
+	message := c.request.ProtoReflect()
 	fields, name := message.Descriptor().Fields(), path.Base(c.method)
-	if field := fields.ByName("cluster_id"); field != nil && field.Kind() == protoreflect.StringKind && !message.Has(field) {
-		message.Set(field, protoreflect.ValueOfString(c.client.config.ClusterID))
+	if id := c.client.config.ClusterID; id != "" {
+		if field := fields.ByName("cluster_id"); field != nil && field.Kind() == protoreflect.StringKind && !message.Has(field) {
+			message.Set(field, protoreflect.ValueOfString(id))
+		}
 	}
 	_, hasOptions := c.request.(writeRequest)
 	c.isRepeatable = !slices.Contains(unrepeatableMethods, name)
@@ -137,14 +152,13 @@ func (c *call) chooseAttemptTimeout() time.Duration {
 	return defaultAttemptTimeout
 }
 
-func (c *call) run(ctx context.Context) *Error {
-	targets := c.client.endpoints
-	deadline, _ := ctx.Deadline()
+func (c *call) run() *Error {
+	targets, deadline := c.client.endpoints, c.scope.deadline
 	lastRetry := deadline.Add(-min(retryReserve, time.Until(deadline)/10))
 	var failure *Error
-	for attempts := 1; ctx.Err() == nil; attempts++ {
+	for attempts := 1; c.scope.err() == nil; attempts++ {
 		address := targets.preferred()
-		if failure = c.attempt(ctx, address); failure == nil || classify(failure) != transient {
+		if failure = c.attempt(address); failure == nil || classify(failure) != transient {
 			return failure
 		}
 		// gRPC reports a request that it cannot encode like a failure of the network.
@@ -154,7 +168,7 @@ func (c *call) run(ctx context.Context) *Error {
 				return invalidArgument("%v", err)
 			}
 		}
-		if !errors.Is(ctx.Err(), context.Canceled) {
+		if !errors.Is(c.scope.err(), context.Canceled) {
 			targets.avoid(address, failure.Metadata["leader_endpoint"])
 		}
 		if failure.mayBeExecuted && !c.isRepeatable {
@@ -166,30 +180,33 @@ func (c *call) run(ctx context.Context) *Error {
 			pause = max(retryPause(attempts/count, 250*time.Millisecond), failure.retryDelay)
 		}
 		if time.Until(lastRetry) <= pause {
-			<-ctx.Done()
+			<-c.scope.context().Done()
 		}
-		sleep(ctx, pause)
+		sleep(c.scope.context(), pause)
 	}
 	if failure == nil {
-		failure = contextError(ctx)
+		failure = contextError(c.scope.context())
 	}
-	failure.cause = context.Cause(ctx)
+	failure.cause = context.Cause(c.scope.context())
 	return failure
 }
 
-func (c *call) attempt(ctx context.Context, address string) *Error {
+func (c *call) attempt(address string) *Error {
 	targets := c.client.endpoints
-	conn, failure := targets.pool.connect(ctx, address)
-	if failure != nil {
-		return failure
+	var failure *Error
+	conn, isReady := targets.pool.ready(address)
+	if !isReady {
+		if conn, failure = targets.pool.connect(c.scope.context(), address); failure != nil {
+			return failure
+		}
 	}
 	start := time.Now()
 	// Each refusal moves the client on, so it still finds a leader that it can call directly.
 	hasOneAddress := len(targets.all()) == 1
 	if c.batchKind != notBatched && !c.wasRefused {
-		failure = conn.batcher.send(ctx, c, hasOneAddress)
+		failure = conn.batcher.send(c, hasOneAddress)
 	} else {
-		failure = c.sendSingly(ctx, conn.ClientConn, c.wasRefused || hasOneAddress)
+		failure = c.sendSingly(conn.ClientConn, c.wasRefused || hasOneAddress)
 	}
 	if failure == nil {
 		c.client.noteSuccess(c.method)
@@ -205,13 +222,13 @@ func (c *call) attempt(ctx context.Context, address string) *Error {
 	return failure
 }
 
-func (c *call) sendSingly(ctx context.Context, conn *grpc.ClientConn, isForwarded bool) *Error {
+func (c *call) sendSingly(conn *grpc.ClientConn, isForwarded bool) *Error {
 	header := "kvorum-no-forward"
 	if isForwarded {
 		header = "kvorum-forward"
 	}
 	c.updateAge()
-	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(ctx, header, "1"), c.attemptTimeout)
+	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(c.scope.context(), header, "1"), c.attemptTimeout)
 	defer cancel()
 	if err := conn.Invoke(ctx, c.method, c.request, c.response, c.options...); err != nil {
 		return c.client.parseError(c.method, err)
@@ -226,6 +243,9 @@ func (c *call) updateAge() {
 }
 
 func (c *Client) noteSuccess(method string) {
-	c.worked.LoadOrStore(servedKey(method), nil)
+	key := servedKey(method)
+	if _, isKnown := c.worked.Load(key); !isKnown { // unlike LoadOrStore, this does not allocate
+		c.worked.Store(key, nil)
+	}
 	c.endpoints.searchIfDue(searchInterval)
 }

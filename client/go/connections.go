@@ -81,6 +81,16 @@ func (c *connections) connect(ctx context.Context, address string) (connection, 
 	return conn, nil
 }
 
+// ready returns the connection to address, and whether it can be used without connect.
+func (c *connections) ready(address string) (connection, bool) {
+	conn, err := c.get(address)
+	if err != nil || conn.GetState() != connectivity.Ready {
+		return conn, false
+	}
+	conn.outage.note(nil)
+	return conn, true
+}
+
 func (c *connections) get(address string) (connection, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -90,14 +90,16 @@ func settingsOf(options []WriteOption) (settings writeSettings) {
 
 // Get returns an entry, or [ErrUnknownKey]. The read is linearizable.
 func (e Entries) Get(ctx context.Context, key string) (Entry, error) {
-	response, err := v1.NewEntryServiceClient(e.client).Get(ctx, &v1.GetEntryRequest{Namespace: e.namespace, Key: key})
+	request := &v1.GetEntryRequest{Namespace: e.namespace, Key: key}
+	response, err := invokePrivately[v1.GetEntryResponse](ctx, e.client, v1.EntryService_Get_FullMethodName, request)
 	return toEntry(response.GetEntry()), err
 }
 
 // Put writes an entry and returns its new version.
 func (e Entries) Put(ctx context.Context, key string, value []byte, options ...WriteOption) (int64, error) {
 	if settings := settingsOf(options); !settings.needsTransaction() && settings.ttl == nil {
-		response, err := v1.NewEntryServiceClient(e.client).Put(ctx, e.putRequest(key, value, settings))
+		request := e.putRequest(key, value, settings)
+		response, err := invokePrivately[v1.PutEntryResponse](ctx, e.client, v1.EntryService_Put_FullMethodName, request)
 		return response.GetVersion(), err
 	}
 	result, err := e.Transaction().Put(key, value, options...).commitOne(ctx)

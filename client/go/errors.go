@@ -134,8 +134,8 @@ func resetError(reset *v1.Reset) *Error {
 // servedKey returns the key of a method in Client.worked. A controller that opens sessions has all
 // methods of their service.
 func servedKey(method string) string {
-	if service := path.Dir(method); strings.HasSuffix(service, ".SessionService") {
-		return service
+	if strings.Contains(method, ".SessionService/") {
+		return path.Dir(method)
 	}
 	return method
 }

@@ -35,12 +35,12 @@ type pendingGet struct {
 
 // get sends one attempt of a get with GetMany. It joins only a batch that has not been sent, because
 // an earlier read could miss a write that was acknowledged before this one began.
-func (b *batcher) get(ctx context.Context, c *call) *Error {
+func (b *batcher) get(c *call) *Error {
 	request := c.request.(*v1.GetEntryRequest)
 	pending := &pendingGet{name: v1.EntryKey{Namespace: request.Namespace, Key: request.Key}, done: make(chan struct{})}
 	b.enqueueGet(c.client, getOptions{request.ClusterId, request.Options.GetConsistency()}, pending)
-	if !await(ctx, pending.done) {
-		return unanswered(ctx, true)
+	if !c.scope.await(pending.done) {
+		return unanswered(&c.scope, true)
 	}
 	if pending.err != nil {
 		return c.client.parseError(c.method, pending.err)
@@ -55,7 +55,10 @@ func (b *batcher) get(ctx context.Context, c *call) *Error {
 	}
 	response := c.response.(*v1.GetEntryResponse)
 	response.Reset()
-	response.Header, response.Entry = proto.CloneOf(pending.header), pending.result.Entry
+	response.Header, response.Entry = pending.header, pending.result.Entry
+	if !c.isPrivate {
+		response.Header = proto.CloneOf(pending.header)
+	}
 	return nil
 }
 

@@ -49,24 +49,24 @@ type pendingWrite struct {
 }
 
 // write sends one attempt of a write on the connection's pipeline.
-func (b *batcher) write(ctx context.Context, c *call) *Error {
+func (b *batcher) write(c *call) *Error {
 	c.updateAge()
-	deadline, _ := ctx.Deadline()
 	write := pipelined(c)
 	write.Tag = b.lastTag.Add(1)
-	write.TimeoutMs = uint32(max(min(time.Until(deadline), defaultAttemptTimeout).Milliseconds(), 1))
+	write.TimeoutMs = uint32(max(min(time.Until(c.scope.deadline), defaultAttemptTimeout).Milliseconds(), 1))
 	encoded, err := proto.Marshal(&v1.WriteRequest{Writes: []*v1.PipelinedWrite{write}})
 	if err != nil {
 		return invalidArgument("%v", err)
 	}
 	pending := &pendingWrite{tag: write.Tag, encoded: encoded, done: make(chan struct{})}
 	p := b.enqueue(c.client, pending)
-	if !await(ctx, pending.done) {
-		wasSent := p.abandon(pending, ctx.Err() == nil)
-		if ctx.Err() != context.Canceled {
+	if !c.scope.await(pending.done) {
+		end := c.scope.err()
+		wasSent := p.abandon(pending, end == nil)
+		if end != context.Canceled {
 			p.retire() // the leader may hang
 		}
-		return unanswered(ctx, wasSent)
+		return unanswered(&c.scope, wasSent)
 	}
 	if pending.end != nil {
 		return c.client.parseError(c.method, pending.end)
@@ -89,6 +89,10 @@ func (c *call) takeResult(result *v1.PipelinedResult) *Error {
 	response := c.response.(proto.Message)
 	if answer == nil || answer.ProtoReflect().Descriptor() != response.ProtoReflect().Descriptor() {
 		return errSendSingly
+	}
+	if c.isPrivate {
+		c.response = answer
+		return nil
 	}
 	proto.Reset(response)
 	proto.Merge(response, answer)
