@@ -152,10 +152,11 @@ public class BatchingTest {
   public void brokenPipelineMakesItsWritesRetryWithTheirAge() throws Exception {
     overlap();
     var answered = put("answered");
-    next(node.piped).answer(written(1));
-    resultOf(answered);
-    put("lost");
+    Piped first = next(node.piped);
+    put("lost"); // before the answer, so that the pipeline is never idle
     Piped lost = next(node.piped);
+    first.answer(written(1));
+    resultOf(answered);
     lost.replies().onError(Status.UNAUTHENTICATED.asRuntimeException());
     Piped retry = next(node.piped);
     assertEquals(optionsOf(lost).getRequestId(), optionsOf(retry).getRequestId());
@@ -166,12 +167,13 @@ public class BatchingTest {
   public void timeoutRetiresThePipelineAndSparesOtherWrites() throws Exception {
     overlap();
     var answered = put("answered");
-    next(node.piped).answer(written(1));
+    Piped first = next(node.piped);
+    var patient = put("patient"); // before the answer, so that the pipeline is never idle
+    Piped piped = next(node.piped);
+    first.answer(written(1));
     resultOf(answered);
     var hasty = node.client.withTimeout(Duration.ofSeconds(1)).putEntryAsync(putOf("hasty"));
     assertTrue(next(node.piped).write().getTimeoutMs() <= 1000);
-    var patient = put("patient");
-    Piped piped = next(node.piped);
     assertEquals(Outcome.UNKNOWN, ((KvorumException) failureOf(hasty)).outcome());
     resultOf(piped.closed());
     piped.answer(written(2));
