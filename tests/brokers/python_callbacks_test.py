@@ -38,6 +38,15 @@ class CallbacksTest(unittest.TestCase):
             self.assertFalse(node.owns(self.topic, 0))
         self.assertIn("use `async with`", logged.output[0])
 
+    def test_bad_capacities_witnesses_and_loads_are_refused(self):
+        for name, value in (("capacity", -1), ("capacity", 1e7), ("capacity", float("nan")), ("witness", "/" * 200)):
+            with self.assertRaisesRegex(ValueError, name):
+                kvorum.Node(self.client, address="localhost:1", topics=["any"], **{name: value})
+        node = self.node()
+        for amount in (-1, float("inf"), float("nan")):
+            with self.assertRaisesRegex(ValueError, "amount"):
+                node.add_load(kvorum.Grant(self.topic, 0, 1), amount)
+
     def test_a_state_callback_runs_its_coroutine_on_the_loop(self):
         seen = queue.SimpleQueue()
 

@@ -1,7 +1,10 @@
 #!/usr/bin/python3
 """Runs the Python library's nodes for fleet.py, which describes the protocol."""
+import ctypes
 import functools
+import gc
 import os
+import signal
 import socket
 import sys
 import threading
@@ -15,6 +18,22 @@ from kvorum.methods import Methods
 
 def emit(*words: object) -> None:
     os.write(1, (" ".join(map(str, words)) + "\n").encode())
+
+
+def disturb(command: str) -> list[object]:
+    """Runs the commands that must not close the witness's socket."""
+    if command == "spawn":
+        streams = [(os.POSIX_SPAWN_OPEN, number, os.devnull, os.O_RDWR, 0) for number in range(3)]
+        return [os.posix_spawnp("sleep", ["sleep", "60"], os.environ, file_actions=streams)]
+    if command == "fork":
+        if (child := os.fork()) == 0:
+            sys.exit()  # leaves the nodes' `with` blocks
+        return [os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])]
+    signal.signal(signal.SIGUSR1, lambda *_: None)
+    for thread in os.listdir("/proc/self/task"):
+        ctypes.CDLL(None).tgkill(os.getpid(), int(thread), signal.SIGUSR1)
+    gc.collect()
+    return []
 
 
 class Entries:
@@ -59,6 +78,7 @@ class Driver:
             topics=["shards"], lease=lease, prepare_timeout=lease, stop_timeout=lease,
             concurrency=4 if "concurrent" in traits else 1, on_gained=self.on_gained, on_lost=self.on_lost,
             on_prepare=self.on_prepare if "prepares" in traits else None,
+            witness=os.environ.get("NODE_WITNESS"), capacity=float(os.environ.get("NODE_CAPACITY", 0)),
             on_cancelled=lambda shard: emit("cancelled", shard.partition))
         self.counters = kvorum.ReplicatedNode(client, id=node_id + 100, address=address, topics=["counters"],
                                               on_gained=self.on_gained, on_lost=self.on_lost)
@@ -123,6 +143,11 @@ class Driver:
                     self.hung_changed.notify_all()
             case ["key", key]:
                 return [found.partition if (found := self.shards.grant_for("shards", key)) else -1]
+            case ["load", partition, amount]:
+                if held := self.shards.grant_of("shards", int(partition)):
+                    self.shards.add_load(held, int(amount))
+            case ["fork" | "spawn" | "interrupt" as command]:
+                return disturb(command)
             case ["ready"]:
                 return ["ready"] if self.shards.is_ready else []
             case ["proven"]:

@@ -3,6 +3,7 @@ import asyncio
 import time
 from typing import Iterator
 
+from . import v1
 from .client import BaseClient
 from .clock import now
 from .errors import CallError
@@ -13,6 +14,7 @@ from .methods import Methods
 from .outage import OutageLog
 from .ownership import Ownership
 from .retry import backoff
+from .witness import WitnessLink
 
 FIRST_PAUSE_S, LONGEST_PAUSE_S = 0.004, 0.1  # between calls while the node waits for a claim
 LONGEST_RETRY_S = 3.0  # after a failure; at most a third of the lease
@@ -21,8 +23,10 @@ LONGEST_RETRY_S = 3.0  # after a failure; at most a third of the lease
 class LeaseKeeper:
     """Sends the calls of a LeaseState on the client's loop. Thread-safe."""
 
-    def __init__(self, client: BaseClient, membership: Membership, ownership: Ownership, terms: LeaseTerms) -> None:
+    def __init__(self, client: BaseClient, membership: Membership, ownership: Ownership, terms: LeaseTerms,
+                 witness: WitnessLink | None) -> None:
         self._client, self._membership, self._ownership, self._terms = client, membership, ownership, terms
+        self._witness = witness
         self._changed = Signal(client._loop)
         self._is_due = False
         self._state = LeaseState(terms)
@@ -75,12 +79,18 @@ class LeaseKeeper:
             call.result()  # raises a permanent error that arrived late
         with self._ownership.change() as table:
             renewal = self._state.begin(table, now())
+            loads = table.loads()
         if renewal is None:
             self._outage.failed("a callback has blocked the release of a partition for longer than the lease")
             return LONGEST_PAUSE_S
-        if self._membership.epoch < 0:
+        if (epoch := self._membership.epoch) < 0:
             return await self._register()
-        renewal.request.broker_id, renewal.request.broker_epoch = self._membership.broker_id, self._membership.epoch
+        request = renewal.request
+        request.broker_id, request.broker_epoch = self._membership.broker_id, epoch
+        request.capacity = self._terms.capacity
+        request.load.CopyFrom(v1.LoadReport(clock_ms=round(renewal.sent * 1000), tokens=loads, totals=loads.values()))
+        if self._witness is not None:
+            self._witness.announce(request.broker_id, epoch)
         call = asyncio.create_task(self._renew(renewal))
         self._calls.add(call)
         await asyncio.wait([call], timeout=self._state.patience(now()))

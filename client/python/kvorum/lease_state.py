@@ -6,7 +6,7 @@ from typing import Iterable
 
 from . import v1
 from .grant import Grant, Shard
-from .partition_table import PartitionTable, Report
+from .partition_table import PartitionTable, Report, ShardSets
 from .session import TRUSTED_SHARE
 
 MIN_PATIENCE_S, MAX_PATIENCE_S = 0.5, 3.0  # for a controller that usually answers at once
@@ -20,11 +20,12 @@ class LeaseTerms:
     lease: float
     prepare_timeout: float
     stop_timeout: float
+    capacity: float = 0
 
 
 @dataclasses.dataclass
 class Renewal:
-    """One call. The caller sets the request's broker id and epoch."""
+    """One call. The caller sets the request's broker id, epoch, capacity and load."""
 
     number: int
     sent: float
@@ -36,6 +37,10 @@ def _partition_sets(shards: Iterable[Shard]) -> list[v1.PartitionSet]:
     groups = itertools.groupby(sorted(shards), lambda shard: (shard.topic, shard.partition_count))
     return [v1.PartitionSet(topic=topic, partition_count=count, partition_indexes=[each.partition for each in group])
             for (topic, count), group in groups]
+
+
+def _shard_sets(sets: Iterable[v1.PartitionSet]) -> ShardSets:
+    return {(each.topic, each.partition_count): set(each.partition_indexes) for each in sets}
 
 
 class LeaseState:
@@ -96,7 +101,8 @@ class LeaseState:
         progress = v1.NodeProgress(
             opening_tokens=report.opening, closing_tokens=report.closing, stalled_tokens=report.stalled,
             is_blocked=report.is_blocked, ready=_partition_sets(report.ready),
-            declined=_partition_sets(report.declined_shards), is_stopping=self.is_stopping)
+            declined=_partition_sets(report.declined_shards), is_stopping=self.is_stopping,
+            accepts_standbys=True, prepared_standbys=_partition_sets(report.standbys))
         request = v1.ClaimPartitionsRequest(
             topics=terms.topics if now < self._release_at else (), held_tokens=report.held,
             declined_tokens=report.declined_tokens, highest_token=self._highest_token, progress=progress)
@@ -114,8 +120,7 @@ class LeaseState:
         revoked = set(response.revoked_tokens)
         self._update_grants(request.highest_token, response, revoked, table)
         has_released_some = table.set_revoked(revoked, now) < len(revoked)
-        table.set_incoming({(each.topic, each.partition_count): set(each.partition_indexes)
-                            for each in response.incoming})
+        table.set_incoming(_shard_sets(response.incoming), _shard_sets(response.standby))
         table.valid_until = renewal.sent + TRUSTED_SHARE * self._terms.lease
         self._ready_until = -math.inf if response.is_fenced else table.valid_until
         self._is_proven = response.is_proven or not response.HasField("is_proven")

@@ -4,6 +4,8 @@ import contextlib
 import functools
 import inspect
 import ipaddress
+import math
+import os
 import signal
 import socket
 import threading
@@ -24,10 +26,12 @@ from .membership import EphemeralMembership, FixedMembership, Membership
 from .outage import log
 from .ownership import GrantCallback, Ownership, ShardCallback
 from .snapshot import Changes, Snapshot
+from .witness import WitnessLink
 
 N = TypeVar("N", bound="BasicNode")
 MetadataCallback = Callable[[Snapshot], object]
 _SIGNAL_CHECK_SECONDS = 0.2
+MIN_CAPACITY, MAX_CAPACITY = 0.001, 1_000_000
 
 
 def _registration(broker_id: int, address: str, rack: str, topics: Iterable[str]) -> v1.RegisterBrokerRequest:
@@ -133,6 +137,8 @@ class BasicNode:
 
     def __exit__(self, exception: object, *_: object) -> None:
         """Hands the partitions over, and returns after the last `on_lost`."""
+        if self._client._loop.is_inherited:
+            return  # the partitions belong to the parent
         self.stop()
         assert self._ended is not None
         self._ended.wait()
@@ -201,7 +207,10 @@ class Node(BasicNode):
     name: identifies the node to operators. The default is the host's name.
     address: host:port, which routers return.
     lease: seconds for which the partitions have no owner after a crash.
-    on_prepare: takes a Shard before each `on_gained`, if possible while the previous owner still serves.
+    capacity: the node's size relative to the others, such as its number of cores. 0 counts as their mean.
+    witness: the socket of `kvorumctl node witness`, which ends the lease as soon as this process has died.
+    on_prepare: takes a Shard before each `on_gained`, if possible while the previous owner still serves. If the
+        topic has standbys, the next callback can follow much later.
     on_cancelled: takes a prepared Shard for which no `on_gained` follows.
     prepare_timeout: seconds after which a move is declined if its `on_prepare` has not returned.
     stop_timeout: seconds for which a stopping node waits for its successors to get ready.
@@ -211,14 +220,19 @@ class Node(BasicNode):
                  lease: float = 9.0, on_gained: GrantCallback | None = None, on_lost: GrantCallback | None = None,
                  on_metadata: MetadataCallback | None = None, rack: str = "", name: str = "", concurrency: int = 1,
                  on_prepare: ShardCallback | None = None, on_cancelled: ShardCallback | None = None,
-                 prepare_timeout: float = 300.0, stop_timeout: float = 15.0) -> None:
+                 prepare_timeout: float = 300.0, stop_timeout: float = 15.0, capacity: float = 0,
+                 witness: str | os.PathLike[str] | None = None) -> None:
+        if capacity != 0 and not MIN_CAPACITY <= capacity <= MAX_CAPACITY:
+            raise ValueError(f"capacity is {capacity!r}; use a number from {MIN_CAPACITY} to {MAX_CAPACITY:,}")
         registration = _registration(-1 if id is None else id, address, rack, topics)
         registration.name = name or socket.gethostname()
         terms = LeaseTerms(frozenset(registration.topics), seconds("lease", lease),
-                           seconds("prepare_timeout", prepare_timeout), seconds("stop_timeout", stop_timeout))
+                           seconds("prepare_timeout", prepare_timeout), seconds("stop_timeout", stop_timeout), capacity)
         if not terms.topics:
             raise ValueError("the node has no topics; name the exclusive topics that it serves")
+        self._witness = WitnessLink(witness, terms.lease) if witness else None
         if id is None:
+            registration.capacity = capacity
             registration.ephemeral_lease.FromMilliseconds(round(terms.lease * 1000))
             membership: Membership = EphemeralMembership(client, registration)
         else:
@@ -226,11 +240,18 @@ class Node(BasicNode):
         super().__init__(client, membership, terms.topics, concurrency, {
             "on_prepare": on_prepare, "on_cancelled": on_cancelled, "on_gained": on_gained, "on_lost": on_lost,
             "on_metadata": on_metadata})
-        self._lease = LeaseKeeper(client, membership, self._ownership, terms)
+        self._lease = LeaseKeeper(client, membership, self._ownership, terms, self._witness)
 
     def grant_for(self, topic: str, key: bytes | str) -> Grant | None:
         """Returns the grant of the key's partition, if this node owns it. Unlike a router, it is never outdated."""
         return None if self._client._loop.is_inherited else self._ownership.find_for(topic, key)
+
+    def add_load(self, grant: Grant, amount: float = 1) -> None:
+        """Counts work for a partition, in units of about one request. It ignores a grant that has ended."""
+        if not 0 <= amount < math.inf:
+            raise ValueError(f"the load's amount is {amount!r}; use a finite number that is not negative")
+        if not self._client._loop.is_inherited:
+            self._ownership.add_load(grant, amount)
 
     @property
     def is_ready(self) -> bool:
@@ -241,6 +262,14 @@ class Node(BasicNode):
     def is_proven(self) -> bool:
         """Whether the node has opened a partition, or there is none to try. Use it for a readiness probe."""
         return not self._client._loop.is_inherited and self._lease.is_proven
+
+    def _supervise(self) -> None:
+        if self._witness is None:
+            return super()._supervise()
+        link = self._spawn(self._witness.run)
+        super()._supervise()  # if it raises, a callback may still run, so the socket must stay open
+        self._witness.close()
+        link.wait()
 
     def _serve_until_stopped(self) -> None:
         renewals = self._spawn(self._lease.run)

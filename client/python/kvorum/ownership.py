@@ -76,6 +76,10 @@ class Ownership:
             count = self._table.partition_counts.get(topic, 0)
             return self.find(topic, partition_for(key, count)) if count else None
 
+    def add_load(self, grant: Grant, amount: float) -> None:
+        with self._lock:
+            self._table.add_load(grant, amount)
+
     def loss_of(self, grant: Grant) -> LossEvent:
         with self._lock:
             tenure = self._table.find_tenure(grant.topic, grant.partition, now())
@@ -97,11 +101,11 @@ class Ownership:
             with self.change() as table:
                 table.lose_if_expired(now())
 
-    def _work(self, steps: tuple[Step, Step]) -> None:
+    def _work(self, steps: tuple[Step, ...]) -> None:
         while task := self._next_task(steps):
             self._on_progress(self._run(task))
 
-    def _next_task(self, steps: tuple[Step, Step]) -> Task | None:
+    def _next_task(self, steps: tuple[Step, ...]) -> Task | None:
         with self._lock:
             while True:
                 task = self._table.start(steps, now())

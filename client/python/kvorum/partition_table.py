@@ -2,6 +2,7 @@
 import dataclasses
 import enum
 import math
+import sys
 from collections import OrderedDict
 from typing import Callable, Container, Iterable
 
@@ -14,18 +15,20 @@ ShardSets = dict[tuple[str, int], set[int]]  # the partitions of each topic and 
 
 
 class Step(enum.IntEnum):
-    """The queue in which a partition waits. The first four are for callbacks."""
+    """The queue in which a partition waits. The first five are for callbacks."""
 
     CLOSE = enum.auto()
     OPEN = enum.auto()
     CANCEL = enum.auto()
     PREPARE = enum.auto()
+    PREPARE_STANDBY = enum.auto()  # its task has the step PREPARE
     PREPARED = enum.auto()  # waits until the node has the capacity to open it
     READY = enum.auto()  # waits for its grant
+    STANDBY = enum.auto()  # stays prepared in case its owner fails
 
 
-# Each group has its own `concurrency` slots, and its first step takes precedence.
-SERVING_STEPS, PREPARING_STEPS = (Step.CLOSE, Step.OPEN), (Step.CANCEL, Step.PREPARE)
+# Each group has its own `concurrency` slots, and its earlier steps take precedence.
+SERVING_STEPS, PREPARING_STEPS = (Step.CLOSE, Step.OPEN), (Step.CANCEL, Step.PREPARE, Step.PREPARE_STANDBY)
 
 
 @dataclasses.dataclass(eq=False, slots=True)
@@ -39,6 +42,7 @@ class Tenure:
     revoked_at: float = math.inf  # since when the controller has asked for its release
     has_claim: bool = True  # False once the controller no longer holds it, so that no other node waits
     loss: LossEvent | None = None  # created on demand
+    load: float = 0.0  # the total since the grant
 
     @property
     def must_close(self) -> bool:
@@ -58,6 +62,7 @@ class Row:
     current: Tenure | None = None  # its opening has begun
     queued: Tenure | None = None
     incoming: Shard | None = None
+    is_standby: bool = False  # `incoming` is only a standby
     prepared: Shard | None = None  # on_prepare has succeeded, so on_gained or on_cancelled must follow
     step: Step | None = None
 
@@ -83,6 +88,7 @@ class Report:
     stalled: list[int]
     is_blocked: bool
     ready: list[Shard]
+    standbys: list[Shard]  # the prepared ones
     declined_tokens: set[int]
     declined_shards: set[Shard]
 
@@ -100,7 +106,8 @@ class PartitionTable:
         self._rows: dict[tuple[str, int], Row] = {}
         self._queues: dict[Step, OrderedDict[Row, None]] = {step: OrderedDict() for step in Step}
         self._running: dict[Row, Task] = {}
-        self._incoming: ShardSets = {}
+        self._incoming: ShardSets = {}  # including the standbys
+        self._standbys: ShardSets = {}
         self._declined_tokens: set[int] = set()
         self._declined_shards: set[Shard] = set()
         # From each topic's newest grant. A resized topic is granted only after all claims on the old one have ended.
@@ -134,6 +141,15 @@ class PartitionTable:
         self.partition_counts[grant.topic] = partition_count
         self._schedule(row)
 
+    def add_load(self, grant: Grant, amount: float) -> None:
+        row = self._rows.get((grant.topic, grant.partition))
+        if row and row.current and row.current.grant.token == grant.token:
+            row.current.load += amount
+
+    def loads(self) -> dict[int, float]:
+        """Returns the totals that are not 0, by token."""
+        return {each.grant.token: min(each.load, sys.float_info.max) for each in self._tenures() if each.load}
+
     def lose_if(self, is_lost: Callable[[Grant], bool]) -> None:
         for tenure in _in_order(each for each in self._tenures() if is_lost(each.grant)):
             row = self._row_of(tenure.shard)
@@ -144,7 +160,7 @@ class PartitionTable:
 
     def lose_all(self) -> None:
         self.lose_if(lambda _: True)
-        self.set_incoming({})
+        self.set_incoming({}, {})
 
     def lose_if_expired(self, now: float) -> None:
         if now >= self.valid_until:
@@ -174,16 +190,26 @@ class PartitionTable:
             if tenure.grant.token in tokens and tenure.shard.partition_count:
                 tenure.has_claim = False
 
-    def set_incoming(self, shards: ShardSets) -> None:
-        """Takes ownership of `shards`. It creates objects only for the partitions that have changed."""
+    def set_incoming(self, shards: ShardSets, standbys: ShardSets) -> None:
+        """Sets the partitions to prepare. One that changes between the two arguments stays prepared.
+
+        It takes ownership of both, and creates objects only for the partitions that have changed.
+        """
+        for key, partitions in standbys.items():
+            partitions -= shards.setdefault(key, set())
+            shards[key] |= partitions
         for shard in self._declined_shards:
             shards.get((shard.topic, shard.partition_count), set()).discard(shard.partition)
         before, self._incoming = self._incoming, shards
+        standbys_before, self._standbys = self._standbys, standbys
         for these, others in ((before, shards), (shards, before)):
-            for (topic, count), partitions in sorted(these.items()):
-                for partition in sorted(partitions.difference(others.get((topic, count), ()))):
-                    row = self._row_of(shard := Shard(topic, partition, count))
-                    row.incoming = shard if these is shards else None
+            for key, partitions in sorted(these.items()):
+                changed, lasting = partitions.difference(others.get(key, ())), standbys.get(key, set())
+                if these is shards:
+                    changed |= partitions & lasting.symmetric_difference(standbys_before.get(key, ()))
+                for partition in sorted(changed):
+                    row = self._row_of(shard := Shard(key[0], partition, key[1]))
+                    row.incoming, row.is_standby = shard if these is shards else None, partition in lasting
                     self._schedule(row)
 
     def has_work(self, steps: Iterable[Step]) -> bool:
@@ -202,6 +228,7 @@ class PartitionTable:
         shard = row.current.shard if row.current else row.prepared or row.incoming
         assert shard is not None
         needs_preparing = step is Step.OPEN and self._has_on_prepare and row.prepared is None
+        step = Step.PREPARE if step is Step.PREPARE_STANDBY else step
         self._running[row] = task = Task(step, row, shard, now, needs_preparing)
         row.prepared = None
         self._enqueue(row, None)
@@ -250,6 +277,7 @@ class PartitionTable:
             stalled=[row.current.grant.token for row in stalled if row.current],
             is_blocked=len(self._started_before(SERVING_STEPS, now - lease)) == self._concurrency,
             ready=[row.incoming for row in self._queues[Step.READY] if row.incoming],
+            standbys=[row.incoming for row in self._queues[Step.STANDBY] if row.incoming],
             declined_tokens=set(self._declined_tokens), declined_shards=set(self._declined_shards))
 
     def acknowledge(self, report: Report) -> None:
@@ -283,7 +311,7 @@ class PartitionTable:
     def _decline_late_preparations(self, latest_start: float) -> None:
         late = self._started_before(PREPARING_STEPS, latest_start)
         if len(late) == self._concurrency:
-            late += [row for step in PREPARING_STEPS for row in self._queues[step]]
+            late += [*self._queues[Step.CANCEL], *self._queues[Step.PREPARE]]  # a queued standby has no timeout
         for row in late:
             self._decline(row)
             self._schedule(row)
@@ -337,7 +365,9 @@ class PartitionTable:
         if row.incoming is None:
             return None
         if self._has_on_prepare and row.prepared is None:
-            return Step.PREPARE
+            return Step.PREPARE_STANDBY if row.is_standby else Step.PREPARE
+        if row.is_standby:
+            return Step.STANDBY
         return Step.READY if row.step is Step.READY else Step.PREPARED
 
     def _enqueue(self, row: Row, step: Step | None) -> None:
