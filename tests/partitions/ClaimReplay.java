@@ -135,6 +135,8 @@ public final class ClaimReplay {
             .clearClosingTokens().addAllClosingTokens(sorted(progress.getClosingTokensList()))
             .clearStalledTokens().addAllStalledTokens(sorted(progress.getStalledTokensList()))
             .clearReady().addAllReady(sortedSets(progress.getReadyList()))
+            .clearPreparedStandbys()
+            .addAllPreparedStandbys(sortedSets(progress.getPreparedStandbysList()))
             .clearDeclined().addAllDeclined(sortedSets(progress.getDeclinedList())))
         .build();
   }

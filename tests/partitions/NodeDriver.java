@@ -1,8 +1,10 @@
 import io.grpc.ManagedChannelBuilder;
+import java.io.File;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -76,9 +78,13 @@ public final class NodeDriver {
         .concurrency(traits.contains("concurrent") ? 4 : 1)
         .prepareTimeout(lease)
         .stopTimeout(lease)
+        .capacity(Double.parseDouble(System.getenv().getOrDefault("NODE_CAPACITY", "0")))
         .onCancelled(shard -> emit("cancelled", List.of(shard.partition())));
     if (traits.contains("prepares")) {
       options.onPrepare(this::prepare);
+    }
+    if (System.getenv("NODE_WITNESS") != null) {
+      options.witness(Path.of(System.getenv("NODE_WITNESS")));
     }
     shards = new Node(client, options, lease);
     shards.start();
@@ -131,7 +137,7 @@ public final class NodeDriver {
     });
   }
 
-  private Collection<?> answer(String[] words) {
+  private Collection<?> answer(String[] words) throws IOException {
     return switch (words[0]) {
       case "owned" -> owned(words[1], Integer.parseInt(words[2]));
       case "route" -> route(words[1].getBytes(StandardCharsets.UTF_8));
@@ -141,7 +147,10 @@ public final class NodeDriver {
           .map(Grant::partition).orElse(-1));
       case "ready" -> shards.isReady() ? List.of("ready") : List.of();
       case "proven" -> shards.isProven() ? List.of("proven") : List.of();
-      case "refuse", "hang", "delay", "block", "unblock" -> configure(words);
+      case "fork" -> List.of(new ProcessBuilder("true").start().onExit().join().exitValue());
+      case "spawn" -> List.of(new ProcessBuilder("sleep", "60").redirectInput(new File("/dev/null"))
+          .redirectOutput(ProcessBuilder.Redirect.DISCARD).redirectErrorStream(true).start().pid());
+      case "refuse", "hang", "delay", "block", "unblock", "load", "interrupt" -> configure(words);
       default -> report(words);
     };
   }
@@ -153,6 +162,13 @@ public final class NodeDriver {
       case "hang" -> {
         hangs.values().forEach(hang -> hang.complete(null));
         hangs.put(Integer.parseInt(words[1]), new CompletableFuture<>());
+      }
+      case "load" -> shards.grantOf("shards", Integer.parseInt(words[1]))
+          .ifPresent(grant -> shards.addLoad(grant, Long.parseLong(words[2])));
+      case "interrupt" -> {
+        Thread.getAllStackTraces().keySet().forEach(Thread::interrupt);
+        Thread.interrupted();
+        System.gc();
       }
       case "block" -> mayClose = new CompletableFuture<>();
       default -> mayClose.complete(null);

@@ -4,6 +4,7 @@ import static kvorum.client.Fixtures.PATIENCE;
 import static kvorum.client.Fixtures.eventually;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertFalse;
+import static org.junit.Assert.assertThrows;
 import static org.junit.Assert.assertTrue;
 
 import java.lang.ref.WeakReference;
@@ -68,6 +69,17 @@ public class NodeLifecycleTest {
     });
     assertFalse(old.isDone());
     old.thenRun(action);
+  }
+
+  @Test
+  public void badCapacitiesWitnessesAndLoadsAreRefused() {
+    var options = new NodeOptions("localhost:1", "shards");
+    var node = new Node(cluster.client, options, LEASE);
+    for (double bad : List.of(-1.0, Double.NaN, Double.POSITIVE_INFINITY)) {
+      assertThrows(IllegalArgumentException.class, () -> options.capacity(bad));
+      assertThrows(IllegalArgumentException.class, () -> node.addLoad(new Grant("a", 0, 1), bad));
+    }
+    assertThrows(IllegalArgumentException.class, () -> options.witness(Path.of("a".repeat(200))));
   }
 
   @Test

@@ -25,7 +25,7 @@ public abstract class BasicNode implements AutoCloseable {
       options.onMetadata.accept(changes.snapshot());
     };
     membership = lease != null && options.id() == -1
-        ? new EphemeralMembership(client, options.broker, lease, listener)
+        ? new EphemeralMembership(client, options, lease, listener)
         : new Membership.Fixed(
             options.id(), new BrokerRuntime(client, options.broker, listener::accept));
   }
@@ -79,7 +79,7 @@ public abstract class BasicNode implements AutoCloseable {
     complete();
   }
 
-  private void shutDown() {
+  void shutDown() {
     handOver();
     membership.close();
     ownership.close();

@@ -16,10 +16,11 @@ final class EphemeralMembership implements Membership {
   private volatile long epoch = -1;
   private volatile boolean wasRenewed;
 
-  EphemeralMembership(ControllerClient client, BrokerOptions options, Duration lease,
+  EphemeralMembership(ControllerClient client, NodeOptions options, Duration lease,
       Consumer<MetadataChanges> listener) {
     this.client = client;
-    registration = options.registration.clone()
+    registration = options.broker.registration.clone()
+        .setCapacity(options.capacity)
         .setEphemeralLease(Times.toProto(lease))
         .setIncarnationId(BrokerSession.newIncarnation());
     cache.addListener(listener);

@@ -9,9 +9,11 @@ import kvorum.v1.Broker.ClaimPartitionsResponse;
 
 /** Sends the calls of a LeaseState from its own threads. Thread-safe. */
 final class LeaseKeeper {
+  final LoadCounters loads = new LoadCounters();
   private final ControllerClient client;
   private final BasicNode node;
   private final Duration lease;
+  private final WitnessLink witness; // null if there is none
   private final OutageLog outage = new OutageLog("renew the lease");
   private volatile boolean isOver;
 
@@ -24,11 +26,12 @@ final class LeaseKeeper {
 
   private final LeaseState state; // guarded by the node's Ownership
 
-  LeaseKeeper(ControllerClient client, BasicNode node, Duration lease) {
+  LeaseKeeper(ControllerClient client, BasicNode node, Duration lease, WitnessLink witness) {
     // The bounds let an invalid lease get its error, and limit the number of open calls.
     this.client = client.withTimeout(clamp(lease, 1_000, 30_000));
     this.node = node;
     this.lease = lease;
+    this.witness = witness;
     retries = new Backoff(4, clamp(lease.dividedBy(3), 4, 3_000).toMillis());
     state = new LeaseState(node.options, lease);
   }
@@ -86,7 +89,8 @@ final class LeaseKeeper {
       return null;
     }
     ClaimPartitionsRequest request = renewal.request().toBuilder()
-        .setBrokerId(node.membership.id()).setBrokerEpoch(node.epoch()).build();
+        .setBrokerId(node.membership.id()).setBrokerEpoch(node.epoch())
+        .setCapacity(node.options.capacity).setLoad(loads.report(renewal.request())).build();
     if (request.getBrokerEpoch() < 0) {
       try {
         node.membership.register();
@@ -94,6 +98,9 @@ final class LeaseKeeper {
         return onFailure(e);
       }
       return null;
+    }
+    if (witness != null) {
+      witness.announce(request.getBrokerId(), request.getBrokerEpoch());
     }
     Deadline end = Times.after(node.ownership.apply(table -> state.patience(Moment.now())));
     node.startWorker(

@@ -15,7 +15,7 @@ import kvorum.v1.Broker.PartitionClaim;
  * tests can replay transcripts on it. Owned by LeaseKeeper. Not thread-safe.
  */
 final class LeaseState {
-  /** One call. The caller adds the broker id and the epoch to the request. */
+  /** One call. The caller adds the broker id, epoch, capacity and load to the request. */
   record Renewal(long number, Moment sent, ClaimPartitionsRequest request) {}
 
   private final NodeOptions options;
@@ -129,7 +129,8 @@ final class LeaseState {
     table.loseIf(grant -> hasEnded.test(grant)
         || (grant.token() > request.getHighestToken() && !listed.contains(grant.token())));
     boolean hasReleasedSome = table.setRevoked(revoked, now.nanos()) < revoked.size();
-    table.setIncoming(Shard.allOf(response.getIncomingList()));
+    table.setIncoming(
+        Shard.allOf(response.getIncomingList()), Shard.allOf(response.getStandbyList()));
     table.setValidity(renewal.sent, trustedTime);
     table.loseIfExpired(now);
     leaseStart = renewal.sent;

@@ -9,6 +9,7 @@ import kvorum.client.ClientSession.Moment;
 public final class Node extends BasicNode {
   private final LeaseKeeper keeper;
   private final Worker renewals;
+  private final WitnessLink witness; // null if there is none
 
   /** Uses a lease of 9 seconds. */
   public Node(ControllerClient client, NodeOptions options) {
@@ -23,12 +24,16 @@ public final class Node extends BasicNode {
           "the node has no topics; name the exclusive topics that it serves");
     }
     options.broker.logEnds(List::of);
-    keeper = new LeaseKeeper(client, this, lease);
+    witness = options.witness == null ? null : new WitnessLink(options.witness, lease);
+    keeper = new LeaseKeeper(client, this, lease, witness);
     renewals = new Worker("kvorum-lease", keeper::run);
   }
 
   /** Registers in the background. */
   public Node start() {
+    if (witness != null) {
+      startWorker(witness.worker);
+    }
     startWith(renewals);
     return this;
   }
@@ -36,6 +41,16 @@ public final class Node extends BasicNode {
   /** Returns the grant of the key's partition, if this node owns it. It is never outdated. */
   public Optional<Grant> grantFor(String topic, byte[] key) {
     return ownership.apply(table -> table.findFor(topic, key, Moment.now()));
+  }
+
+  /** Counts one request for a partition. It ignores a grant that has ended. */
+  public void addLoad(Grant grant) {
+    addLoad(grant, 1);
+  }
+
+  /** Counts work in units of about one request. The amount must be finite and not negative. */
+  public void addLoad(Grant grant, double amount) {
+    keeper.loads.add(grant, amount);
   }
 
   /** Returns true if the node holds its lease, unless it serves nothing after a failed attempt. */
@@ -49,6 +64,15 @@ public final class Node extends BasicNode {
    */
   public boolean isProven() {
     return keeper.isProven();
+  }
+
+  /** If the shutdown fails, a callback may still run, so the witness's socket stays open. */
+  @Override
+  void shutDown() {
+    super.shutDown();
+    if (witness != null) {
+      witness.close();
+    }
   }
 
   @Override

@@ -2,7 +2,10 @@ package kvorum.client;
 
 import java.net.InetAddress;
 import java.net.URI;
+import java.net.UnixDomainSocketAddress;
 import java.net.UnknownHostException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -11,6 +14,9 @@ import java.util.function.Consumer;
 /** The identity, topics and callbacks of one node. Set them all before creating it. */
 public final class NodeOptions {
   private static final int MAX_CONCURRENCY = 1024;
+  private static final double MIN_CAPACITY = 0.001;
+  private static final int MAX_CAPACITY = 1_000_000;
+  private static final int MAX_SOCKET_PATH_BYTES = 106;
 
   final BrokerOptions broker;
   final Set<String> topics;
@@ -22,6 +28,8 @@ public final class NodeOptions {
   int concurrency = 1;
   Duration prepareTimeout = Duration.ofMinutes(5);
   Duration stopTimeout = Duration.ofSeconds(15);
+  double capacity;
+  UnixDomainSocketAddress witness; // null if there is none
 
   /** Describes an ephemeral {@link Node}, whose registration ends with its lease. */
   public NodeOptions(String address, String... topics) {
@@ -72,7 +80,8 @@ public final class NodeOptions {
 
   /**
    * It precedes each onGained of a {@link Node}, if possible while the previous owner still serves.
-   * If it throws, the node declines the partition.
+   * If it throws, the node declines the partition. If the topic has standbys, the next callback
+   * can follow much later.
    */
   public NodeOptions onPrepare(Consumer<Shard> callback) {
     onPrepare = callback;
@@ -110,6 +119,33 @@ public final class NodeOptions {
   /** Sets how long a stopping node waits for its successors to get ready, by default 15 s. */
   public NodeOptions stopTimeout(Duration timeout) {
     stopTimeout = Times.positive("stopTimeout", timeout);
+    return this;
+  }
+
+  /**
+   * Sets the size of a {@link Node} relative to the others, such as its number of cores. The
+   * default, 0, counts as their mean.
+   */
+  public NodeOptions capacity(double size) {
+    if (size != 0 && !(size >= MIN_CAPACITY && size <= MAX_CAPACITY)) {
+      throw new IllegalArgumentException(
+          "capacity is " + size + "; use " + MIN_CAPACITY + " to " + MAX_CAPACITY);
+    }
+    capacity = size;
+    return this;
+  }
+
+  /**
+   * Sets the socket of {@code kvorumctl node witness}, which ends the lease of a {@link Node} as
+   * soon as this process has died.
+   */
+  public NodeOptions witness(Path socket) {
+    int length = socket.toString().getBytes(StandardCharsets.UTF_8).length;
+    if (length == 0 || length > MAX_SOCKET_PATH_BYTES) {
+      throw new IllegalArgumentException("witness is '" + socket
+          + "'; use a socket's path of 1 to " + MAX_SOCKET_PATH_BYTES + " bytes");
+    }
+    witness = UnixDomainSocketAddress.of(socket);
     return this;
   }
 

@@ -15,6 +15,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -29,14 +30,14 @@ import kvorum.v1.Broker.NodeProgress;
  */
 final class PartitionTable {
   /**
-   * The queue in which a partition waits. The first four are for callbacks. A prepared partition
-   * becomes ready when the node has the capacity to open it.
+   * The queue in which a partition waits. The first five are for callbacks. A prepared partition
+   * becomes ready when the node has the capacity to open it, unless it is only a standby.
    */
-  enum Step { CLOSE, OPEN, CANCEL, PREPARE, PREPARED, READY }
+  enum Step { CLOSE, OPEN, CANCEL, PREPARE, PREPARE_STANDBY, PREPARED, READY, STANDBY }
 
-  // Each group has its own slots, and its first step takes precedence.
+  // Each group has its own slots, and its earlier steps take precedence.
   static final List<Step> SERVING = List.of(Step.CLOSE, Step.OPEN);
-  static final List<Step> PREPARING = List.of(Step.CANCEL, Step.PREPARE);
+  static final List<Step> PREPARING = List.of(Step.CANCEL, Step.PREPARE, Step.PREPARE_STANDBY);
 
   /** A node reports as many partitions ready as it can open in this time. */
   private static final long BATCH_NANOS = Duration.ofMillis(100).toNanos();
@@ -80,6 +81,7 @@ final class PartitionTable {
     Tenure current; // its opening has begun
     Tenure queued;
     Shard incoming;
+    boolean isStandby; // incoming is only a standby
     Shard prepared; // onGained or onCancelled must follow
     Step step;
 
@@ -168,7 +170,7 @@ final class PartitionTable {
 
   void loseAll() {
     loseIf(grant -> true);
-    setIncoming(Set.of());
+    setIncoming(Set.of(), Set.of());
   }
 
   /** All grants are lost {@code time} after {@code start}. */
@@ -216,7 +218,11 @@ final class PartitionTable {
         .forEach(tenure -> tenure.hasClaim = false);
   }
 
-  void setIncoming(Set<Shard> shards) {
+  /** Sets the partitions to prepare. One that changes between the two sets stays prepared. */
+  void setIncoming(Set<Shard> incoming, Set<Shard> standbys) {
+    Set<Shard> shards = new TreeSet<>(Shard.ORDER);
+    shards.addAll(incoming);
+    shards.addAll(standbys);
     changeRows(row -> {
       if (row.incoming != null && !shards.contains(row.incoming)) {
         row.incoming = null;
@@ -226,24 +232,25 @@ final class PartitionTable {
       if (!declinedShards.contains(shard)) {
         Row row = rowOf(shard);
         row.incoming = shard;
+        row.isStandby = !incoming.contains(shard);
         schedule(row);
       }
     }
   }
 
   boolean hasWork(List<Step> group) {
-    return !queues.get(group.get(0)).isEmpty() || !queues.get(group.get(1)).isEmpty();
+    return nextRow(group) != null;
   }
 
   /** Returns the group's next task, or null. Pass it to finish or abandonIfEnded afterwards. */
   Task start(List<Step> group, Moment moment) {
     long now = moment.nanos();
     loseIfExpired(moment);
-    if (!hasWork(group)) {
+    Row row = nextRow(group);
+    if (row == null) {
       return null;
     }
-    Step step = group.get(queues.get(group.get(0)).isEmpty() ? 1 : 0);
-    Row row = queues.get(step).iterator().next();
+    Step step = row.step == Step.PREPARE_STANDBY ? Step.PREPARE : row.step;
     if (step == Step.OPEN) {
       row.current = row.queued;
       row.queued = null;
@@ -299,7 +306,7 @@ final class PartitionTable {
     late.forEach(this::decline);
     if (late.size() == concurrency) {
       changeRows(row -> {
-        if (row.step == Step.CANCEL || row.step == Step.PREPARE) {
+        if (row.step == Step.CANCEL || row.step == Step.PREPARE) { // a standby has no timeout
           decline(row);
         }
       });
@@ -325,6 +332,9 @@ final class PartitionTable {
     }
     progress.setIsBlocked(startedBefore(SERVING, now - lease).size() == concurrency)
         .addAllReady(Shard.toSets(queues.get(Step.READY).stream().map(row -> row.incoming)))
+        .setAcceptsStandbys(true)
+        .addAllPreparedStandbys(
+            Shard.toSets(queues.get(Step.STANDBY).stream().map(row -> row.incoming)))
         .addAllDeclined(Shard.toSets(declinedShards.stream()));
     return request;
   }
@@ -402,6 +412,15 @@ final class PartitionTable {
     return rows.computeIfAbsent(new Key(shard.topic(), shard.partition()), Row::new);
   }
 
+  private Row nextRow(List<Step> group) {
+    for (Step step : group) {
+      if (!queues.get(step).isEmpty()) {
+        return queues.get(step).iterator().next();
+      }
+    }
+    return null;
+  }
+
   private void changeRows(Consumer<Row> change) {
     List.copyOf(rows.values()).forEach(change.andThen(this::schedule));
   }
@@ -446,7 +465,10 @@ final class PartitionTable {
       return Step.OPEN;
     }
     if (hasOnPrepare && row.prepared == null) {
-      return Step.PREPARE;
+      return row.isStandby ? Step.PREPARE_STANDBY : Step.PREPARE;
+    }
+    if (row.isStandby) {
+      return Step.STANDBY;
     }
     return row.step == Step.READY ? Step.READY : Step.PREPARED;
   }

@@ -1,5 +1,6 @@
 package kvorum.client;
 
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -14,6 +15,9 @@ import kvorum.v1.Broker.PartitionSet;
  * @param partitionCount of the topic; 0 if the controller is of release 0.3
  */
 public record Shard(String topic, int partition, int partitionCount) {
+  static final Comparator<Shard> ORDER = Comparator.comparing(Shard::topic)
+      .thenComparingInt(Shard::partition).thenComparingInt(Shard::partitionCount);
+
   static Set<Shard> allOf(List<PartitionSet> sets) {
     Set<Shard> shards = new LinkedHashSet<>();
     for (PartitionSet set : sets) {
