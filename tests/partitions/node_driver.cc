@@ -1,11 +1,18 @@
 // Runs the C++ library's nodes for fleet.py, which describes the protocol.
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <grpcpp/grpcpp.h>
 #include <netinet/in.h>
+#include <spawn.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
+#include <array>
 #include <atomic>
+#include <csignal>
+#include <filesystem>
 #include <iostream>
 #include <iterator>
 #include <list>
@@ -26,13 +33,48 @@ int64_t MonotonicNanos() {
 }
 
 bool ListenOn(uint16_t port) {
-  const int listener = ::socket(AF_INET, SOCK_STREAM, 0);
+  const int listener = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   const int on = 1;
   const sockaddr_in address{
       .sin_family = AF_INET, .sin_port = htons(port), .sin_addr = {htonl(INADDR_LOOPBACK)}};
   return ::setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == 0 &&
          ::bind(listener, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0 &&
          ::listen(listener, SOMAXCONN) == 0;
+}
+
+// Returns the pid of a child that inherits all descriptors which are not close-on-exec.
+pid_t SpawnSleeper() {
+  posix_spawn_file_actions_t actions;
+  ::posix_spawn_file_actions_init(&actions);
+  for (const int fd : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
+    ::posix_spawn_file_actions_addopen(&actions, fd, "/dev/null", O_RDWR, 0);
+  }
+  std::string program = "sleep";
+  std::string seconds = "60";
+  const std::array<char*, 3> words{program.data(), seconds.data(), nullptr};
+  pid_t child = -1;
+  ::posix_spawnp(&child, program.c_str(), &actions, nullptr, words.data(), environ);
+  ::posix_spawn_file_actions_destroy(&actions);
+  return child;
+}
+
+// Returns false if the command does not concern the process.
+bool DisturbProcess(const std::string& command) {
+  if (command == "fork") {
+    const pid_t child = ::fork();
+    if (child == 0) {
+      ::_exit(0);
+    }
+    ::waitpid(child, nullptr, 0);
+  } else if (command == "interrupt") {
+    struct sigaction ignore = {};
+    ignore.sa_handler = [](int /*signal*/) {};
+    ::sigaction(SIGUSR1, &ignore, nullptr);
+    for (const auto& thread : std::filesystem::directory_iterator("/proc/self/task")) {
+      ::tgkill(::getpid(), std::stoi(thread.path().filename()), SIGUSR1);
+    }
+  }
+  return command == "fork" || command == "interrupt";
 }
 
 // Runs the commands that use no node.
@@ -115,7 +157,16 @@ class Driver {
     if (command == "ready" || command == "proven") {
       return (command == "ready" ? shards_.is_ready() : shards_.is_proven()) ? command : "";
     }
-    if (Configure(words)) {
+    if (command == "load") {
+      if (const auto grant = shards_.GrantOf("shards", std::stoi(words.at(1)))) {
+        shards_.AddLoad(*grant, std::stod(words.at(2)));
+      }
+      return "";
+    }
+    if (command == "spawn") {
+      return std::to_string(SpawnSleeper());
+    }
+    if (Configure(words) || DisturbProcess(command)) {
       return "";
     }
     return Report(command, {"counters", std::stoi(words.at(1)), std::stoll(words.at(2))},
@@ -153,6 +204,12 @@ class Driver {
     options.name = fmt::format("node-{}", id);
     options.concurrency = has("concurrent") ? 4 : 1;
     options.prepare_timeout = options.stop_timeout = lease;
+    if (const char* witness = std::getenv("NODE_WITNESS")) {
+      options.witness = witness;
+    }
+    if (const char* capacity = std::getenv("NODE_CAPACITY")) {
+      options.capacity = std::stod(capacity);
+    }
     if (has("prepares")) {
       options.on_prepare = [this](const Shard& shard) {
         hung_.wait(shard.partition);

@@ -78,6 +78,9 @@ LeaseKeeper::Pause LeaseKeeper::Step() {
   node_.ownership().Change([&](PartitionTable& table, Time now) {
     renewal = state_.Begin(table, now);
     patience = state_.Patience(now);
+    if (renewal.has_value()) {
+      table.ReportLoad(now, *renewal->request.mutable_load());
+    }
   });
   if (!renewal.has_value()) {
     outage_.OnFailure("a callback has blocked a partition's release for longer than the lease");
@@ -90,6 +93,8 @@ LeaseKeeper::Pause LeaseKeeper::Step() {
     }
     return std::nullopt;
   }
+  node_.witness().Announce(member.id, member.epoch, lease_);
+  renewal->request.set_capacity(node_.options().capacity);
   renewal->request.set_broker_id(member.id);
   renewal->request.set_broker_epoch(member.epoch);
   calls_.push_back(std::async(std::launch::async, &LeaseKeeper::Renew, this, *std::move(renewal)));

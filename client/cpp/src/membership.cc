@@ -63,6 +63,7 @@ class EphemeralMembership final : public Membership {
     registration_.set_rack(identity.rack);
     registration_.mutable_topics()->Assign(identity.topics.begin(), identity.topics.end());
     registration_.set_name(identity.name);
+    registration_.set_capacity(options.capacity);
     *registration_.mutable_ephemeral_lease() =
         google::protobuf::util::TimeUtil::MillisecondsToDuration(lease.count());
   }

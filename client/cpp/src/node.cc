@@ -67,6 +67,10 @@ std::optional<Grant> Node::GrantFor(const std::string& topic, std::string_view k
   return runtime().ownership().FindFor(topic, key);
 }
 
+void Node::AddLoad(const Grant& grant, double amount) {
+  runtime().ownership().AddLoad(grant, amount);
+}
+
 bool Node::is_ready() const { return lease_->IsReady(); }
 bool Node::is_proven() const { return lease_->IsProven(); }
 

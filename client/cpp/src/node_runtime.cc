@@ -35,6 +35,7 @@ BrokerSessionOptions WithNodeIdentity(BrokerSessionOptions session, const NodeOp
 NodeRuntime::NodeRuntime(ControllerClient& client, NodeOptions options, Kind kind)
     : options_(std::move(options)),
       kind_(std::move(kind)),
+      witness_(kind_.lease.has_value() ? options_.witness : "", options_.on_warning),
       ownership_(options_, kind_.on_progress) {
   cache_.AddListener(kind_.on_changes);
   const BrokerSessionOptions identity = WithNodeIdentity(kind_.session, options_);
@@ -60,6 +61,15 @@ std::optional<CallError> NodeRuntime::Start() {
                         "prepare_timeout and stop_timeout must be positive, and at most a year");
     }
   }
+  if (options_.capacity != 0 && !(options_.capacity >= 0.001 && options_.capacity <= 1e6)) {
+    return LocalError(
+        grpc::StatusCode::INVALID_ARGUMENT,
+        fmt::format("capacity is {}; use 0.001 to 1000000, or 0 for none", options_.capacity));
+  }
+  if (!WitnessLink::IsValidPath(options_.witness)) {
+    return LocalError(grpc::StatusCode::INVALID_ARGUMENT,
+                      "the witness's path must have at most 107 bytes, and no null character");
+  }
   if (IsWildcardHost(SplitHostPort(options_.address).host) && options_.on_warning) {
     options_.on_warning(
         fmt::format("the node's address {} is a wildcard; give it one that its callers can reach",
@@ -76,12 +86,14 @@ void NodeRuntime::Supervise() {
   // A session and a watcher report their failures only through their status.
   constexpr std::chrono::milliseconds kCheckInterval{200};
   for (bool is_stopping = false; !is_stopping && error().empty();) {
+    witness_.Maintain();
     std::unique_lock lock(mutex_);
     is_stopping = stopping_.wait_for(lock, kCheckInterval, [this] { return is_stopping_; });
   }
   kind_.hand_over();
   membership_->Stop();
   ownership_.Close();
+  witness_.Close();  // only now is no shard in use
 }
 
 void NodeRuntime::Stop() {

@@ -7,6 +7,7 @@
 
 #include "client/cpp/src/membership.h"
 #include "client/cpp/src/ownership.h"
+#include "client/cpp/src/witness_link.h"
 
 namespace kvorum::client {
 
@@ -34,6 +35,7 @@ class NodeRuntime {
   const NodeOptions& options() const { return options_; }
   Ownership& ownership() { return ownership_; }
   Membership& membership() { return *membership_; }
+  WitnessLink& witness() { return witness_; }
   const MetadataCache& cache() const { return cache_; }
   std::string error() const;
   // Returns true if `changes` can affect the partitions of this node.
@@ -44,6 +46,7 @@ class NodeRuntime {
 
   const NodeOptions options_;
   const Kind kind_;
+  WitnessLink witness_;
   Ownership ownership_;
   MetadataCache cache_;
   std::unique_ptr<Membership> membership_;

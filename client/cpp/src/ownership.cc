@@ -66,6 +66,16 @@ std::stop_token Ownership::LossOf(const Grant& grant) {
   return table_.LossOf(grant, TimeSinceBoot());
 }
 
+void Ownership::AddLoad(const Grant& grant, double amount) {
+  const std::scoped_lock lock(mutex_);
+  table_.AddLoad(grant, amount);
+}
+
+bool Ownership::IsPreparedStandby(const Shard& shard) const {
+  const std::scoped_lock lock(mutex_);
+  return table_.IsPreparedStandby(shard);
+}
+
 void Ownership::WatchExpiry() {
   // Waits use the steady clock, which stops while the machine sleeps.
   constexpr Time kLongestWait = std::chrono::milliseconds(200);
@@ -89,8 +99,12 @@ void Ownership::Work(const PartitionTable::Group& group) {
   while (AwaitWork(group)) {
     std::optional<PartitionTable::Task> task;
     Change([&](PartitionTable& table, Time now) { task = table.Start(group, now); });
-    if (task.has_value()) {
-      on_progress_(task->shard, /*has_failed=*/!Run(*task));
+    if (!task.has_value()) {
+      continue;
+    }
+    const bool has_failed = !Run(*task);
+    if (task->step != PartitionTable::kPrepare || !IsPreparedStandby(task->shard)) {
+      on_progress_(task->shard, has_failed);
     }
   }
 }

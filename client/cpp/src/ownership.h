@@ -16,7 +16,7 @@ namespace kvorum::client {
 class Ownership {
  public:
   using Time = PartitionTable::Time;
-  // Called after each callback.
+  // Called after each callback, except when it has prepared a standby, which can wait.
   using OnProgress = std::function<void(const Shard&, bool has_failed)>;
 
   Ownership(const NodeOptions& options, OnProgress on_progress);
@@ -32,6 +32,7 @@ class Ownership {
   std::optional<Grant> Find(const std::string& topic, int32_t partition) const;
   std::optional<Grant> FindFor(const std::string& topic, std::string_view key) const;
   std::stop_token LossOf(const Grant& grant);
+  void AddLoad(const Grant& grant, double amount);
 
  private:
   // Signals the losses on time, even if all workers are busy.
@@ -41,6 +42,7 @@ class Ownership {
   bool AwaitWork(const PartitionTable::Group& group);
   // Runs the callbacks of a task, and finishes it. Returns false if one has failed.
   bool Run(const PartitionTable::Task& task);
+  bool IsPreparedStandby(const Shard& shard) const;
   std::condition_variable& SignalOf(const PartitionTable::Group& group) {
     return group == PartitionTable::kServing ? has_serving_work_ : has_preparing_work_;
   }

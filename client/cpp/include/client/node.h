@@ -37,8 +37,8 @@ struct NodeOptions {
 
   // The remaining options are for a Node.
   std::string name = {};  // identifies it to operators; empty: the host's name
-  // Precedes each `on_gained`, if possible while the previous owner still serves. If it returns
-  // false, the node declines the partition.
+  // Precedes each `on_gained`, if possible while the previous owner still serves, or when the node
+  // becomes the partition's standby. If it returns false, the node declines the partition.
   std::function<bool(const Shard&)> on_prepare = nullptr;
   // Takes a prepared partition for which no `on_gained` follows.
   std::function<void(const Shard&)> on_cancelled = nullptr;
@@ -49,6 +49,12 @@ struct NodeOptions {
   // Receives a line if renewals or the stream keep failing, also for a ReplicatedNode. It is called
   // from several threads, and may be null.
   std::function<void(const std::string&)> on_warning = WarnOnStderr;
+  // The node's size relative to the other nodes of its topics, from 0.001 to 1,000,000. It is never
+  // a limit. If it is 0, the node counts as the mean of the others.
+  double capacity = 0;
+  // The socket of a `kvorumctl node witness` on this machine, which ends the lease as soon as the
+  // process exits. If it is empty, there is no witness.
+  std::string witness = {};
 };
 
 // The part that both kinds of node share. See docs/development/partitioned-services.md. The client
@@ -92,7 +98,7 @@ class BasicNode {
 // Serves exclusive topics. No other node owns a partition while this one does.
 class Node final : public BasicNode {
  public:
-  // After a crash, the partitions have no owner until `lease` has passed.
+  // After a crash, the partitions have no owner until `lease` has passed, or a witness reports it.
   Node(ControllerClient& client, const NodeOptions& options,
        std::chrono::milliseconds lease = std::chrono::seconds(9));
   ~Node();  // stops
@@ -100,6 +106,9 @@ class Node final : public BasicNode {
   // Returns the grant of the key's partition, if this node owns it. Unlike a router, it is never
   // outdated.
   std::optional<Grant> GrantFor(const std::string& topic, std::string_view key) const;
+  // Counts work for the grant's partition, where one unit is about one request. It does nothing if
+  // the grant has ended, or if `amount` is negative or not finite.
+  void AddLoad(const Grant& grant, double amount = 1);
   // Returns true if the node holds its lease, unless it serves nothing and its last attempt has
   // failed.
   bool is_ready() const;
