@@ -132,6 +132,23 @@ class PersistentMap {
     return true;
   }
 
+  // Returns the entry with the lowest key. REQUIRES: !empty().
+  const Entry& front() const {
+    const Node* node = root_;
+    while (node->left != nullptr) {
+      node = node->left;
+    }
+    return node->entry;
+  }
+
+  // Erases the entry with the lowest key. REQUIRES: !empty().
+  void EraseFront() {
+    Node* first = nullptr;
+    root_ = TakeFirst(root_, first);
+    Release(first);
+    --size_;
+  }
+
   // The value under `key` to be changed in this copy alone, or nullptr. Valid until the next call
   // of a member other than Find, and until the map is copied. One descent: where there is none, the
   // nodes on the way are this copy's own afterwards, too.
@@ -360,8 +377,9 @@ class PersistentMap {
       first = node;
       return std::exchange(node->right, nullptr);
     }
+    const int height = Height(node->left);
     node->left = TakeFirst(node->left, first);
-    return Rebalance(node);
+    return Height(node->left) == height ? node : Rebalance(node);
   }
 
   static int CheckHeights(const Node* node) {

@@ -205,6 +205,27 @@ TEST(PersistentMapTest, AgreesWithStdMapUnderRandomChangesAndKeepsOldVersions) {
   }
 }
 
+TEST(PersistentMapTest, ErasingTheFrontKeepsTheBalanceAndOtherCopies) {
+  Random random(5);
+  PersistentMap<int64_t, int64_t> map;
+  std::map<int64_t, int64_t> model;
+  for (int step = 0; step < 300; ++step) {
+    const int64_t key = random.Between(0, 1'000);
+    map.Insert(key, step);
+    model[key] = step;
+  }
+  const auto old_map = map;
+  const auto old_model = model;
+  while (!model.empty()) {
+    ASSERT_EQ(map.front().key, model.begin()->first);
+    map.EraseFront();
+    model.erase(model.begin());
+    map.CheckStructure();
+  }
+  EXPECT_TRUE(map.empty());
+  ExpectSame(old_map, old_model);
+}
+
 // Images are read on other threads while the loop makes the next; TSan judges this test.
 TEST(PersistentMapTest, OldCopiesAreReadAndDroppedElsewhereWhileNewOnesAreMade) {
   PersistentMap<int, int> map;
