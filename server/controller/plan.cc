@@ -26,12 +26,15 @@ void Plan::Start(Now now, Epoch epoch, ImagePtr committed) {
   latest_ = std::move(committed);
   planned_hashes_.clear();
   changes_.Reset(committed_end_);
+  request_index_ =
+      RequestIndex(latest_->requests(), static_cast<uint64_t>(now.now.time_since_epoch().count()));
   next_idle_record_ = max_idle_interval_ > Duration::zero() ? now.now + max_idle_interval_ : kNever;
 }
 
 void Plan::Stop() {
   latest_.reset();
   committed_.reset();
+  request_index_ = {};
   planned_hashes_.clear();
   next_idle_record_ = kNever;
 }
@@ -123,6 +126,7 @@ void Plan::Extend(Now now, std::vector<v1::MetadataRecord> records, OpenBatch& b
   for (size_t i = 0; i < records.size(); ++i) {
     changes_.Note(records[i], offset + static_cast<int64_t>(i), *latest_);
   }
+  request_index_.BeforeReplay(records, latest_->requests());
   // Release the image before the replay, so that its unshared nodes are updated in place.
   MetadataDelta delta(*std::exchange(latest_, nullptr));
   for (const v1::MetadataRecord& record : records) {
@@ -130,6 +134,7 @@ void Plan::Extend(Now now, std::vector<v1::MetadataRecord> records, OpenBatch& b
     ++offset;
   }
   latest_ = delta.Apply(Provenance{offset, epoch_, now.wall_ms});
+  request_index_.AfterReplay(latest_->requests());
 }
 
 void Plan::Append(Now now, OpenBatch batch) {

@@ -16,6 +16,7 @@
 #include "server/controller/log_appender.h"
 #include "server/controller/recent_changes.h"
 #include "server/metadata/metadata_image.h"
+#include "server/metadata/requests/request_index.h"
 #include "server/metadata/topics/partition_moves.h"
 
 namespace kvorum::controller {
@@ -56,6 +57,8 @@ class Plan {
   Offset committed_end() const { return committed_end_; }
   // Returns the offsets at which entities were last written.
   const RecentChanges& changes() const { return changes_; }
+  // Returns the index of latest()->requests().
+  const RequestIndex& request_index() const { return request_index_; }
 
   // Appends the records as one batch. REQUIRES: they fit into one.
   void AppendBatch(Now now, std::vector<v1::MetadataRecord> records);
@@ -100,6 +103,7 @@ class Plan {
   ImagePtr committed_;
   Offset committed_end_;
   RecentChanges changes_;
+  RequestIndex request_index_;
   // The state hash planned at the end of each batch that is not committed.
   std::deque<std::pair<Offset, uint64_t>> planned_hashes_;
   TimePoint next_idle_record_ = kNever;

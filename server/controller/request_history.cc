@@ -30,6 +30,13 @@ bool RequestHistory::has_owners() const {
   return plan_.latest()->features().metadata_level() >= kRequestOwnersLevel;
 }
 
+absl::StatusOr<const v1::CompletedRequestRecord*> RequestHistory::Find(
+    const RequestIdentity& identity) {
+  KVORUM_ASSIGN_OR_RETURN(
+      found_, FindCompleted(plan_.latest()->requests(), plan_.request_index(), identity));
+  return found_.has_value() ? &*found_ : nullptr;
+}
+
 absl::Status RequestHistory::CheckWithinWindow(Now now, const RequestIdentity& identity,
                                                const v1::WriteOptions& options) const {
   if (!options.has_first_attempt_age_ms() ||
@@ -61,7 +68,8 @@ absl::Status RequestHistory::Remember(Now now, RequestIdentity identity, std::st
     identity.principal = {};
     identity.address = {};
     // After this request's downgrade, its id would collide with that of another principal.
-    if (has_owners() && plan_.latest()->requests().Find(identity.id) != nullptr) {
+    if (has_owners() &&
+        plan_.request_index().Find(plan_.latest()->requests(), identity.id).has_value()) {
       return MakeError(ErrorReason::REQUEST_ID_REUSED,
                        fmt::format("request_id {} is in use; generate a new one", identity.id));
     }

@@ -37,10 +37,8 @@ class RequestHistory {
   bool has_owners() const;
 
   // Returns the record of the first attempt, or null if there is none. Returns REQUEST_ID_REUSED if
-  // a different request used the id.
-  absl::StatusOr<const v1::CompletedRequestRecord*> Find(const RequestIdentity& identity) const {
-    return FindCompleted(plan_.latest()->requests(), identity);
-  }
+  // a different request used the id. The record is valid until the next call.
+  absl::StatusOr<const v1::CompletedRequestRecord*> Find(const RequestIdentity& identity);
 
   // Returns OUTCOME_UNKNOWN if a request that was not found is a retry whose first attempt may have
   // been forgotten.
@@ -61,6 +59,7 @@ class RequestHistory {
   const RequestRetention retention_;
   const Plan& plan_;
   RequestAges ages_;
+  std::optional<v1::CompletedRequestRecord> found_;
   Offset expired_below_{0};  // the table is known to have no request below this offset
 };
 

@@ -29,11 +29,11 @@ absl::StatusOr<std::optional<Uuid>> ParseRequestId(const v1::WriteOptions& optio
   return id;
 }
 
-absl::StatusOr<const v1::CompletedRequestRecord*> FindCompleted(const RequestsImage& image,
-                                                                const RequestIdentity& identity) {
+absl::StatusOr<std::optional<v1::CompletedRequestRecord>> FindCompleted(
+    const RequestsImage& image, const RequestIndex& index, const RequestIdentity& identity) {
   const Uuid& id = identity.id;
-  const v1::CompletedRequestRecord* completed = image.Find(id, identity.principal);
-  if (completed != nullptr && completed->body_hash() != identity.body_hash) {
+  std::optional<v1::CompletedRequestRecord> completed = index.Find(image, id, identity.principal);
+  if (completed.has_value() && completed->body_hash() != identity.body_hash) {
     return MakeError(ErrorReason::REQUEST_ID_REUSED,
                      fmt::format("request_id {} was used for another request, completed at offset "
                                  "{}; generate a new one for each request",

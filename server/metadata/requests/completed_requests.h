@@ -12,6 +12,7 @@
 #include "server/base/crc32c.h"
 #include "server/base/ids.h"
 #include "server/base/uuid.h"
+#include "server/metadata/requests/request_index.h"
 #include "server/metadata/requests/requests_image.h"
 
 namespace kvorum {
@@ -43,10 +44,10 @@ uint64_t BodyHash(Request request) {
   return Hash64(request.SerializeAsString(), Hash64(name, 0));
 }
 
-// Returns the completed request with this identity, or nullptr if there is none. Returns
+// Returns the completed request with this identity, or nullopt if there is none. Returns
 // REQUEST_ID_REUSED if the principal used the id for a different request.
-absl::StatusOr<const v1::CompletedRequestRecord*> FindCompleted(const RequestsImage& image,
-                                                                const RequestIdentity& identity);
+absl::StatusOr<std::optional<v1::CompletedRequestRecord>> FindCompleted(
+    const RequestsImage& image, const RequestIndex& index, const RequestIdentity& identity);
 
 // What remembers the request, for its own batch behind all other records. `own` is its own offset
 // and epoch. POLICY_VIOLATION if the reply is too large to be kept: then nothing may be appended.

@@ -23,12 +23,14 @@ constexpr int64_t kTransitAllowanceMs = 250;
 // Simulates the removal of requests from an image. Borrows the image.
 class RemovalPlan {
  public:
+  using Request = decltype(RequestHolder::by_offset)::Entry;
+
   struct Share {
     RequestHolderId id = kUnknownHolder;
     const RequestHolder* holder = nullptr;
     Amount held;
-    const v1::CompletedRequestRecord* oldest = nullptr;   // null if none remains
-    const v1::CompletedRequestRecord* evicted = nullptr;  // the newest one; null if none
+    const Request* oldest = nullptr;   // null if none remains
+    const Request* evicted = nullptr;  // the newest one; null if none
   };
 
   RemovalPlan(const RequestsImage& image, const v1::CompletedRequestRecord* added, Amount total)
@@ -43,7 +45,7 @@ class RemovalPlan {
         shares_.push_back({id,
                            &holder,
                            {holder.by_offset.size() + own.count, holder.bytes + own.bytes},
-                           holder.by_offset.begin()->value.get()});
+                           &holder.by_offset.front()});
       }
     }
   }
@@ -59,7 +61,7 @@ class RemovalPlan {
       }
     }
     const auto is_lower = [&rank](const Share* a, const Share* b) {
-      return std::pair(rank(*a), b->oldest->offset()) < std::pair(rank(*b), a->oldest->offset());
+      return std::pair(rank(*a), b->oldest->key) < std::pair(rank(*b), a->oldest->key);
     };
     std::make_heap(heap.begin(), heap.end(), is_lower);
     while (!heap.empty() && removals_left_ > 0 && remove(*heap.front())) {
@@ -80,11 +82,11 @@ class RemovalPlan {
   void RemoveOldest(Share& share) {
     for (Amount* amount : {&share.held, &total_}) {
       --amount->count;
-      amount->bytes -= StoredBytesOf(*share.oldest);
+      amount->bytes -= share.oldest->value.bytes;
     }
     --removals_left_;
-    const auto next = share.holder->by_offset.upper_bound(Offset(share.oldest->offset()));
-    share.oldest = next == share.holder->by_offset.end() ? nullptr : next->value.get();
+    const auto next = share.holder->by_offset.upper_bound(share.oldest->key);
+    share.oldest = next == share.holder->by_offset.end() ? nullptr : &*next;
   }
 
   std::vector<Share> shares_;
@@ -120,8 +122,8 @@ void AddEvictions(const RemovalPlan& plan, v1::ExpireRequestsRecord& record) {
     if (share.evicted != nullptr) {
       v1::ExpireRequestsRecord::Eviction& eviction = *record.add_evictions();
       eviction.set_holder(share.id);
-      eviction.set_below_offset(share.evicted->offset() + 1);
-      eviction.set_completed_ms(share.evicted->completed_ms());
+      eviction.set_below_offset(share.evicted->key.value() + 1);
+      eviction.set_completed_ms(share.evicted->value.completed_ms);
     }
   }
 }
@@ -131,7 +133,7 @@ void AddEvictions(const RemovalPlan& plan, v1::ExpireRequestsRecord& record) {
 std::optional<v1::MetadataRecord> ExpireRequests(const RequestsImage& image,
                                                  const RequestRetention& retention,
                                                  const ExpiryOptions& options) {
-  Amount total{image.by_id.size(), image.bytes};
+  Amount total{image.count, image.bytes};
   if (options.added != nullptr) {
     total = {total.count + 1, total.bytes + StoredBytesOf(*options.added)};
   }
@@ -153,11 +155,11 @@ std::optional<v1::MetadataRecord> ExpireRequests(const RequestsImage& image,
                    [&](const OwnerShare& share) {
                      const bool is_over =
                          plan.total().count > target.count || plan.total().bytes > target.bytes;
-                     if (Offset(share.oldest->offset()) >= options.aged_below &&
+                     if (share.oldest->key >= options.aged_below &&
                          (options.has_owners || !is_over)) {
                        return false;
                      }
-                     expiry.set_below_offset(share.oldest->offset() + 1);
+                     expiry.set_below_offset(share.oldest->key.value() + 1);
                      return true;
                    });
   if (options.has_owners) {
@@ -187,10 +189,10 @@ bool MayBeForgotten(const RequestsImage& image, const RequestRetention& retentio
   }
   // Evictions are not recorded without owners. But all remaining requests are newer than an evicted
   // one, so the table stays full until that request would have expired.
-  const bool is_full = image.by_id.size() >= retention.max_count ||
+  const bool is_full = image.count >= retention.max_count ||
                        image.bytes + kMaxPrivateBytes >= BytesAfterEviction(retention);
   const RequestHolder* all = image.holders.Find(kUnknownHolder);
-  return is_full && all != nullptr && all->by_offset.begin()->value->completed_ms() >= sent_ms;
+  return is_full && all != nullptr && all->by_offset.front().value.completed_ms >= sent_ms;
 }
 
 }  // namespace kvorum

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -14,8 +15,37 @@
 namespace kvorum {
 namespace {
 
-uint64_t HashOf(const v1::CompletedRequestRecord& record) {
-  return EntityHash(v1::MetadataRecord::kCompletedRequest, record);
+StoredRequest ToStored(const Uuid& id, const v1::CompletedRequestRecord& record) {
+  SharedBytes encoded(record.ByteSizeLong());
+  std::ignore =
+      record.SerializeWithCachedSizesToArray(reinterpret_cast<uint8_t*>(encoded.mutable_data()));
+  // This equals EntityHash, which would encode the record again.
+  const uint64_t hash = Hash64(encoded.view(), v1::MetadataRecord::kCompletedRequest);
+  return {id, record.completed_ms(), hash, StoredBytesOf(record), std::move(encoded)};
+}
+
+// Reuses the memory of `record`.
+void DecodeInto(const StoredRequest& request, v1::CompletedRequestRecord& record) {
+  const std::string_view view = request.encoded.view();
+  const bool is_valid = record.ParseFromArray(view.data(), static_cast<int>(view.size()));
+  KVORUM_CHECK(is_valid, "the stored request {} is malformed", request.id);
+}
+
+using DecodedRequest = std::pair<Uuid, v1::CompletedRequestRecord>;
+
+// Returns all requests, ordered by id and principal.
+std::vector<DecodedRequest> DecodeAll(const RequestsImage& image) {
+  std::vector<DecodedRequest> all;
+  all.reserve(image.count);
+  for (const auto& holder : image.holders) {
+    for (const auto& [offset, request] : holder.value.by_offset) {
+      all.emplace_back(request.id, request.Decode());
+    }
+  }
+  std::ranges::sort(all, [](const DecodedRequest& a, const DecodedRequest& b) {
+    return std::tie(a.first, a.second.principal()) < std::tie(b.first, b.second.principal());
+  });
+  return all;
 }
 
 v1::ExpireRequestsRecord LastEvictionOf(RequestHolderId id, const RequestHolder& holder) {
@@ -36,7 +66,7 @@ uint64_t HashOfEviction(RequestHolderId id, const RequestHolder& holder) {
 }
 
 bool HasRequestBelow(const RequestHolder& holder, Offset end) {
-  return !holder.by_offset.empty() && holder.by_offset.begin()->key < end;
+  return !holder.by_offset.empty() && holder.by_offset.front().key < end;
 }
 
 }  // namespace
@@ -50,24 +80,17 @@ size_t StoredBytesOf(const v1::CompletedRequestRecord& record) {
   return record.reply().size() + record.principal().size() + record.address().size();
 }
 
-const v1::CompletedRequestRecord* RequestsImage::Find(const Uuid& id,
-                                                      std::string_view principal) const {
-  const auto first = by_id.lower_bound(RequestKey{id, {}});
-  if (first == by_id.end() || first->key.id != id) {
-    return nullptr;
-  }
-  if (principal.empty() || first->key.principal.empty()) {
-    return first->value.get();
-  }
-  const CompletedRequestPtr* own = by_id.Find(RequestKey{id, principal});
-  return own == nullptr ? nullptr : own->get();
+v1::CompletedRequestRecord StoredRequest::Decode() const {
+  v1::CompletedRequestRecord record;
+  DecodeInto(*this, record);
+  return record;
 }
 
 void RequestsImage::Replay(const v1::CompletedRequestRecord& record, Offset offset) {
   const std::optional<Uuid> id = Uuid::FromBytes(record.request_id());
   KVORUM_CHECK(id.has_value() && record.offset() <= offset.value(), "offset {}: {}", offset,
                record.ShortDebugString());
-  Add(*id, std::make_shared<const v1::CompletedRequestRecord>(record));
+  Add(*id, record);
 }
 
 void RequestsImage::Replay(const v1::ExpireRequestsRecord& record, Offset offset) {
@@ -109,25 +132,28 @@ RequestHolder& RequestsImage::OpenHolder(RequestHolderId id) {
   return *holders.FindMutable(id);
 }
 
-void RequestsImage::Add(const Uuid& id, CompletedRequestPtr record) {
-  const bool is_new = by_id.Insert({id, record->principal()}, record);
-  KVORUM_CHECK(is_new, "offset {}: request {} completed twice", record->offset(), id);
-  RequestHolder& holder = OpenHolder(HolderOf(record->principal(), record->address()));
-  holder.bytes += StoredBytesOf(*record);
-  bytes += StoredBytesOf(*record);
-  state_hash += HashOf(*record);
-  const Offset offset(record->offset());
-  holder.by_offset.Insert(offset, std::move(record));
+void RequestsImage::Add(const Uuid& id, const v1::CompletedRequestRecord& record) {
+  StoredRequest request = ToStored(id, record);
+  RequestHolder& holder = OpenHolder(HolderOf(record.principal(), record.address()));
+  ++count;
+  holder.bytes += request.bytes;
+  bytes += request.bytes;
+  state_hash += request.hash;
+  const bool is_new = holder.by_offset.Insert(Offset(record.offset()), std::move(request));
+  KVORUM_CHECK(is_new, "offset {}: request {} is the second one there", record.offset(), id);
 }
 
 void RequestsImage::RemoveBelow(RequestHolder& holder, Offset end) {
-  while (HasRequestBelow(holder, end)) {
-    const CompletedRequestPtr oldest = holder.by_offset.begin()->value;  // outlives both entries
-    state_hash -= HashOf(*oldest);
-    holder.bytes -= StoredBytesOf(*oldest);
-    bytes -= StoredBytesOf(*oldest);
-    by_id.Erase(RequestKey{*Uuid::FromBytes(oldest->request_id()), oldest->principal()});
-    holder.by_offset.Erase(Offset(oldest->offset()));
+  while (!holder.by_offset.empty()) {
+    const auto& [offset, oldest] = holder.by_offset.front();
+    if (offset >= end) {
+      break;
+    }
+    --count;
+    holder.bytes -= oldest.bytes;
+    bytes -= oldest.bytes;
+    state_hash -= oldest.hash;
+    holder.by_offset.EraseFront();
   }
 }
 
@@ -145,13 +171,12 @@ bool RequestsImage::HasOwners() const {
 }
 
 void RequestsImage::DropOwners() {
-  const RequestsImage before = std::exchange(*this, {});
-  for (const auto& [key, record] : before.by_id) {
-    if (Find(key.id) == nullptr) {
-      auto unowned = std::make_shared<v1::CompletedRequestRecord>(*record);
-      unowned->clear_principal();
-      unowned->clear_address();
-      Add(key.id, std::move(unowned));
+  std::optional<Uuid> previous;
+  for (auto& [id, record] : DecodeAll(std::exchange(*this, {}))) {
+    if (std::exchange(previous, id) != id) {
+      record.clear_principal();
+      record.clear_address();
+      Add(id, record);
     }
   }
 }
@@ -171,17 +196,17 @@ bool RequestsCursor::Next(v1::MetadataRecord& record) {
       return true;
     }
   }
-  *record.mutable_completed_request() = *next_request_->value;
+  DecodeInto(next_request_->value, *record.mutable_completed_request());
   ++next_request_;
   return true;
 }
 
 std::string RequestsImage::ToText() const {
   std::string text;
-  for (const auto& [key, record] : by_id) {
-    text += fmt::format("  request {} offset={} reply_bytes={}{}{}\n", key.id, record->offset(),
-                        record->reply().size(),
-                        key.principal.empty() ? "" : " principal=", key.principal);
+  for (const auto& [id, record] : DecodeAll(*this)) {
+    text += fmt::format("  request {} offset={} reply_bytes={}{}{}\n", id, record.offset(),
+                        record.reply().size(),
+                        record.principal().empty() ? "" : " principal=", record.principal());
   }
   return text;
 }

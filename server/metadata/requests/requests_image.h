@@ -1,27 +1,29 @@
 #pragma once
 
-#include <compare>
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <string>
 #include <string_view>
 
 #include "kvorum/v1/record.pb.h"
 #include "server/base/ids.h"
 #include "server/base/persistent_map.h"
+#include "server/base/shared_bytes.h"
 #include "server/base/uuid.h"
 #include "server/metadata/domain.h"
 
 namespace kvorum {
 
-using CompletedRequestPtr = std::shared_ptr<const v1::CompletedRequestRecord>;
-
-struct RequestKey {
+// A CompletedRequestRecord as an image keeps it. It is encoded, because only retries and snapshots
+// read it. The fields that expiry needs are kept beside the encoding.
+struct StoredRequest {
   Uuid id;
-  std::string_view principal;  // points into the record
+  int64_t completed_ms = 0;
+  uint64_t hash = 0;  // its part of the state hash
+  size_t bytes = 0;   // see StoredBytesOf
+  SharedBytes encoded;
 
-  friend constexpr auto operator<=>(const RequestKey&, const RequestKey&) = default;
+  v1::CompletedRequestRecord Decode() const;
 };
 
 // Identifies the party that a stored request is charged to.
@@ -35,7 +37,7 @@ size_t StoredBytesOf(const v1::CompletedRequestRecord& record);
 
 // The stored requests of one holder.
 struct RequestHolder {
-  PersistentMap<Offset, CompletedRequestPtr> by_offset;
+  PersistentMap<Offset, StoredRequest> by_offset;
   size_t bytes = 0;
   // The last eviction, which is kept until the evicted requests would have expired. The offset is 0
   // if there is none.
@@ -46,15 +48,12 @@ struct RequestHolder {
 class RequestsCursor;
 
 // The mutations that were applied under a request_id, with their replies. Private to controllers.
+// Only the leader looks up ids, so it keeps a RequestIndex outside of the image.
 struct RequestsImage {
-  PersistentMap<RequestKey, CompletedRequestPtr> by_id;
   PersistentMap<RequestHolderId, RequestHolder> holders;
+  size_t count = 0;
   size_t bytes = 0;
   uint64_t state_hash = 0;
-
-  // Returns the request that `principal` completed under `id`, or nullptr. An empty principal, here
-  // or in the record, matches any other.
-  const v1::CompletedRequestRecord* Find(const Uuid& id, std::string_view principal = {}) const;
 
   void Replay(const v1::CompletedRequestRecord& record, Offset offset);
   void Replay(const v1::ExpireRequestsRecord& record, Offset offset);
@@ -70,7 +69,7 @@ struct RequestsImage {
 
  private:
   RequestHolder& OpenHolder(RequestHolderId id);
-  void Add(const Uuid& id, CompletedRequestPtr record);
+  void Add(const Uuid& id, const v1::CompletedRequestRecord& record);
   void RemoveBelow(RequestHolder& holder, Offset end);
   void SetEviction(RequestHolderId id, RequestHolder& holder, Offset below, int64_t completed_ms);
 };

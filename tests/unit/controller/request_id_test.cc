@@ -26,7 +26,7 @@ class RequestIdTest : public ControllerFixture {
     Submit(PutOnce("a"));
     CommitAll();
   }
-  size_t known() { return controller().latest()->requests().by_id.size(); }
+  size_t known() { return controller().latest()->requests().count; }
 };
 
 TEST_F(RequestIdTest, ARetryOfACommittedWriteGetsTheFirstReplyAndAppendsNothing) {

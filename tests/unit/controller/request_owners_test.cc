@@ -131,7 +131,7 @@ TEST_F(RequestOwnersTest, AFullTableEvictsFromTheLargestHolder) {
   EXPECT_TRUE(Executes("alice", noisy));
   Flood("alice", 100);
   Flood("bob", 5);
-  EXPECT_EQ(table().by_id.size(), 20U);
+  EXPECT_EQ(table().count, 20U);
   EXPECT_FALSE(Executes("bob", quiet));
   EXPECT_TRUE(Executes("alice", noisy)) << "a retry without an age is beyond the guarantee";
 }
@@ -164,7 +164,7 @@ TEST_F(RequestOwnersTest, LargeRepliesEvictOnlyTheirOwn) {
     EXPECT_TRUE(Executes("alice", ManyTopics(fmt::format("t{}", i), std::string(200, '?'))));
     EXPECT_LE(table().bytes, config.requests.max_bytes);
   }
-  EXPECT_LT(table().by_id.size(), 39U);
+  EXPECT_LT(table().count, 39U);
   EXPECT_FALSE(Executes("bob", quiet));
 }
 
@@ -259,7 +259,7 @@ TEST_F(RequestOwnersTest, AFullTableEvictsInBatches) {
     }
   }
   EXPECT_EQ(evictions, 20);
-  EXPECT_EQ(controller().latest()->requests().by_id.size(), 4'096U);
+  EXPECT_EQ(controller().latest()->requests().count, 4'096U);
 }
 
 }  // namespace

@@ -25,6 +25,11 @@ class CompletedRequestsTest : public testing::Test {
     return id;
   }
   const RequestsImage& requests() const { return world_.image().requests(); }
+  absl::StatusOr<std::optional<v1::CompletedRequestRecord>> Find(
+      const RequestIdentity& identity) const {
+    return FindCompleted(requests(), RequestIndex(requests(), /*seed=*/1), identity);
+  }
+  bool Has(const Uuid& id) const { return Find({id, 7})->has_value(); }
 
   World world_;
 };
@@ -61,12 +66,12 @@ TEST_F(CompletedRequestsTest, TheBodyIsAllButTheIdAndWhatIsWaitedFor) {
 
 TEST_F(CompletedRequestsTest, ARetryFindsTheFirstReplyAndAnotherBodyIsRefused) {
   const Uuid id = Complete(/*body_hash=*/7, "first");
-  const auto found = FindCompleted(requests(), {id, 7});
-  ASSERT_TRUE(found.ok() && *found != nullptr);
+  const auto found = Find({id, 7});
+  ASSERT_TRUE(found.ok() && found->has_value());
   EXPECT_EQ((*found)->reply(), "first");
   EXPECT_EQ((*found)->offset(), world_.next_offset().value() - 1);
-  EXPECT_THAT(FindCompleted(requests(), {id, 8}), HasReason(ErrorReason::REQUEST_ID_REUSED));
-  EXPECT_EQ(*FindCompleted(requests(), {*Uuid::Parse(kId), 7}), nullptr);
+  EXPECT_THAT(Find({id, 8}), HasReason(ErrorReason::REQUEST_ID_REUSED));
+  EXPECT_FALSE(Has(*Uuid::Parse(kId)));
 }
 
 TEST_F(CompletedRequestsTest, AReplyTooLargeToKeepIsRefusedBeforeAnythingIsAppended) {
@@ -84,10 +89,10 @@ TEST_F(CompletedRequestsTest, TheOldestBeyondTheCountAreForgotten) {
   const auto expired = ExpireRequests(requests(), {.max_count = 3}, {.added = &added});
   ASSERT_TRUE(expired.has_value());
   world_.Apply({*expired});
-  EXPECT_EQ(requests().Find(first), nullptr);
-  EXPECT_NE(requests().Find(second), nullptr);
-  EXPECT_NE(requests().Find(third), nullptr);
-  EXPECT_EQ(requests().by_id.size(), 2u);
+  EXPECT_FALSE(Has(first));
+  EXPECT_TRUE(Has(second));
+  EXPECT_TRUE(Has(third));
+  EXPECT_EQ(requests().count, 2u);
 }
 
 TEST_F(CompletedRequestsTest, ThoseBeyondTheAgeAreForgotten) {
@@ -98,8 +103,8 @@ TEST_F(CompletedRequestsTest, ThoseBeyondTheAgeAreForgotten) {
   const auto expired = ExpireRequests(requests(), {}, {.aged_below = first + 1});
   ASSERT_TRUE(expired.has_value());
   world_.Apply({*expired});
-  EXPECT_EQ(requests().Find(old), nullptr);
-  EXPECT_NE(requests().Find(young), nullptr);
+  EXPECT_FALSE(Has(old));
+  EXPECT_TRUE(Has(young));
 }
 
 TEST_F(CompletedRequestsTest, OneRecordForgetsABoundedNumber) {
@@ -107,9 +112,9 @@ TEST_F(CompletedRequestsTest, OneRecordForgetsABoundedNumber) {
     Complete();
   }
   world_.Apply({*ExpireRequests(requests(), {.max_count = 1}, {})});
-  EXPECT_EQ(requests().by_id.size(), 2u);
+  EXPECT_EQ(requests().count, 2u);
   world_.Apply({*ExpireRequests(requests(), {.max_count = 1}, {})});
-  EXPECT_EQ(requests().by_id.size(), 1u);
+  EXPECT_EQ(requests().count, 1u);
 }
 
 TEST_F(CompletedRequestsTest, NothingOfThemIsForSubscribers) {

@@ -196,7 +196,7 @@ class RandomCommands {
     if (expired.has_value()) {
       world_.Apply({*expired});
     }
-    ASSERT_LE(world_.image().requests().by_id.size(), 4u);
+    ASSERT_LE(world_.image().requests().count, 4u);
   }
 
   int32_t AnyBroker() { return static_cast<int32_t>(random_.Below(6)); }
