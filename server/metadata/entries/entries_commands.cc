@@ -189,15 +189,18 @@ absl::Status ValidateEntry(std::string_view name_space, std::string_view key,
   return absl::OkStatus();
 }
 
-absl::StatusOr<v1::EntryRecord> PlanEntry(const CommandContext& context,
-                                          const v1::PutEntryRequest& request, bool is_new_lock) {
+namespace {
+
+absl::StatusOr<v1::EntryRecord> PlanValue(const CommandContext& context,
+                                          const v1::PutEntryRequest& request,
+                                          const std::string& value, bool is_new_lock) {
   // A version of 0 means "absent"; offset 0 is the first leader's control record.
   KVORUM_CHECK(context.next_offset > Offset{0}, "next offset {}", context.next_offset);
   const StoredEntry* current = context.image.entries().Find(request.key(), request.namespace_());
   const bool is_lock = is_new_lock || (current != nullptr && current->lock_number() != 0);
   const bool is_store_level = context.image.features().metadata_level() >= kStoreLevel;
   KVORUM_RETURN_IF_ERROR(
-      ValidateEntry(request.namespace_(), request.key(), request.value(),
+      ValidateEntry(request.namespace_(), request.key(), value,
                     is_store_level && !is_lock ? kMaxEntryValueBytes : kMaxSmallValueBytes));
   if (request.has_expected_version()) {
     if (request.expected_version() < 0) {
@@ -209,7 +212,7 @@ absl::StatusOr<v1::EntryRecord> PlanEntry(const CommandContext& context,
     KVORUM_RETURN_IF_ERROR(ValidateVersion(request.key(), request.expected_version(),
                                            current == nullptr ? 0 : current->version()));
   }
-  const auto bytes = static_cast<int64_t>(request.key().size() + request.value().size());
+  const auto bytes = static_cast<int64_t>(request.key().size() + value.size());
   const EntryUsage growth =
       current == nullptr ? EntryUsage{1, bytes} : EntryUsage{0, bytes - current->size_bytes()};
   KVORUM_RETURN_IF_ERROR(CheckEntryLimits(context, request.namespace_(), growth, is_lock));
@@ -222,7 +225,7 @@ absl::StatusOr<v1::EntryRecord> PlanEntry(const CommandContext& context,
                             SessionWithRoom(context, request, current));
   }
   record.set_key(request.key());
-  record.set_value(request.value());
+  record.set_value(value);
   record.set_version(context.next_offset.value());
   record.set_namespace_(request.namespace_());
   if (request.has_owner()) {
@@ -234,9 +237,23 @@ absl::StatusOr<v1::EntryRecord> PlanEntry(const CommandContext& context,
   return record;
 }
 
+}  // namespace
+
+absl::StatusOr<v1::EntryRecord> PlanEntry(const CommandContext& context,
+                                          const v1::PutEntryRequest& request, bool is_new_lock) {
+  return PlanValue(context, request, request.value(), is_new_lock);
+}
+
 absl::StatusOr<CommandResult<v1::PutEntryResponse>> Execute(const CommandContext& context,
                                                             const v1::PutEntryRequest& request) {
-  KVORUM_ASSIGN_OR_RETURN(v1::EntryRecord record, PlanEntry(context, request));
+  return ExecutePut(context, request, request.value());
+}
+
+absl::StatusOr<CommandResult<v1::PutEntryResponse>> ExecutePut(const CommandContext& context,
+                                                               const v1::PutEntryRequest& request,
+                                                               const std::string& value) {
+  KVORUM_ASSIGN_OR_RETURN(v1::EntryRecord record,
+                          PlanValue(context, request, value, /*is_new_lock=*/false));
   KVORUM_RETURN_IF_ERROR(KeepLock(context.image, record));
   CommandResult<v1::PutEntryResponse> result;
   result.response.set_version(record.version());
@@ -281,11 +298,6 @@ v1::MetadataRecord RemovalOf(const StoredEntry& entry) {
 
 std::string EntryResourceName(std::string_view name_space, std::string_view key) {
   return fmt::format("{}/{}", name_space, key);
-}
-
-bool MayGrow(const v1::PutEntryRequest& request, const MetadataImage& image) {
-  const StoredEntry* current = image.entries().Find(request.key(), request.namespace_());
-  return current == nullptr || request.value().size() > current->value().size();
 }
 
 }  // namespace kvorum

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <concepts>
 #include <cstddef>
 #include <string>
 #include <string_view>
@@ -38,6 +39,10 @@ absl::StatusOr<v1::EntryRecord> PlanEntry(const CommandContext& context,
 // As PlanEntry; ENTRY_LOCKED for a lock that the request's session does not hold.
 absl::StatusOr<CommandResult<v1::PutEntryResponse>> Execute(const CommandContext& context,
                                                             const v1::PutEntryRequest& request);
+// Like Execute, but writes `value` instead of the request's value.
+absl::StatusOr<CommandResult<v1::PutEntryResponse>> ExecutePut(const CommandContext& context,
+                                                               const v1::PutEntryRequest& request,
+                                                               const std::string& value);
 
 // INVALID_KEY, UNKNOWN_KEY, INVALID_UPDATE_VERSION, ENTRY_LOCKED.
 absl::StatusOr<CommandResult<v1::DeleteEntryResponse>> Execute(
@@ -47,7 +52,12 @@ absl::StatusOr<CommandResult<v1::DeleteEntryResponse>> Execute(
 v1::MetadataRecord RemovalOf(const StoredEntry& entry);
 
 // Not for an entry that gets no longer.
-bool MayGrow(const v1::PutEntryRequest& request, const MetadataImage& image);
+template <typename Put>
+  requires std::same_as<Put, v1::PutEntryRequest> || std::same_as<Put, v1::PutExpiringEntryRequest>
+bool MayGrow(const Put& request, const MetadataImage& image) {
+  const StoredEntry* current = image.entries().Find(request.key(), request.namespace_());
+  return current == nullptr || request.value().size() > current->value().size();
+}
 inline bool MayGrow(const v1::DeleteEntryRequest&, const MetadataImage&) { return false; }
 
 }  // namespace kvorum

@@ -17,11 +17,11 @@ namespace {
 
 constexpr std::chrono::seconds kMaxEntryTtl = std::chrono::hours(24 * 3'653);
 
-v1::PutEntryRequest WithoutTtl(const v1::PutExpiringEntryRequest& request) {
+// Returns a put without a value, which would be expensive to copy.
+v1::PutEntryRequest TargetOf(const v1::PutExpiringEntryRequest& request) {
   v1::PutEntryRequest put;
   put.set_namespace_(request.namespace_());
   put.set_key(request.key());
-  put.set_value(request.value());
   if (request.has_expected_version()) {
     put.set_expected_version(request.expected_version());
   }
@@ -38,7 +38,7 @@ absl::StatusOr<CommandResult<v1::PutExpiringEntryResponse>> Execute(
   if (request.ttl().seconds() == 0 && request.ttl().nanos() == 0) {
     return InvalidRequest("ttl is missing or 0; give a positive time, or use Put");
   }
-  KVORUM_ASSIGN_OR_RETURN(auto put, Execute(context, WithoutTtl(request)));
+  KVORUM_ASSIGN_OR_RETURN(auto put, ExecutePut(context, TargetOf(request), request.value()));
   // The clock's next step can come at once, so it does not count towards the time to live.
   int64_t steps = std::max<int64_t>(std::chrono::ceil<std::chrono::seconds>(ttl).count(), 1) + 1;
   KVORUM_MUTANT(ExpiryOneStepEarly, --steps);
@@ -48,11 +48,6 @@ absl::StatusOr<CommandResult<v1::PutExpiringEntryResponse>> Execute(
   result.response.set_version(put.response.version());
   *result.response.mutable_stats() = put.response.stats();
   return result;
-}
-
-bool MayGrow(const v1::PutExpiringEntryRequest& request, const MetadataImage& image) {
-  const StoredEntry* current = image.entries().Find(request.key(), request.namespace_());
-  return current == nullptr || request.value().size() > current->value().size();
 }
 
 int64_t RemainingSeconds(const StoredEntry& entry, const StoreImage& store) {

@@ -13,7 +13,6 @@ namespace kvorum {
 // Plans a put with a time to live. It has the errors of a put, and INVALID_REQUEST for a bad time.
 absl::StatusOr<CommandResult<v1::PutExpiringEntryResponse>> Execute(
     const CommandContext& context, const v1::PutExpiringEntryRequest& request);
-bool MayGrow(const v1::PutExpiringEntryRequest& request, const MetadataImage& image);
 
 // Returns the whole seconds for which `entry` lasts at least. REQUIRES: it has a time to live.
 int64_t RemainingSeconds(const StoredEntry& entry, const StoreImage& store);
