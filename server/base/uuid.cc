@@ -11,7 +11,7 @@ constexpr std::string_view kHex = "0123456789abcdef";
 
 bool IsDashPosition(size_t i) { return i == 8 || i == 13 || i == 18 || i == 23; }
 
-int HexValue(char c) {
+constexpr int HexValue(char c) {
   if (c >= '0' && c <= '9') {
     return c - '0';
   }
@@ -23,6 +23,15 @@ int HexValue(char c) {
   }
   return -1;
 }
+
+// The digits of a random id defeat the branch predictor, so Parse looks them up.
+constexpr std::array<int8_t, 256> kHexValues = [] {
+  std::array<int8_t, 256> values{};
+  for (size_t c = 0; c < values.size(); ++c) {
+    values[c] = static_cast<int8_t>(HexValue(static_cast<char>(c)));
+  }
+  return values;
+}();
 
 }  // namespace
 
@@ -52,7 +61,7 @@ std::optional<Uuid> Uuid::Parse(std::string_view text) {
       }
       continue;
     }
-    int value = HexValue(text[i]);
+    const int8_t value = kHexValues[static_cast<uint8_t>(text[i])];
     if (value < 0) {
       return std::nullopt;
     }

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <array>
+#include <cstddef>
 #include <cstdint>
 
 #include "kvorum/v1/record.pb.h"
@@ -12,7 +14,13 @@ namespace kvorum {
 // encoding is the same on every node.
 template <typename Record>
 uint64_t EntityHash(v1::MetadataRecord::RecordCase kind, const Record& record) {
-  return Hash64(record.SerializeAsString(), static_cast<uint64_t>(kind));
+  std::array<uint8_t, 1024> buffer;  // saves an allocation for most records
+  const size_t size = record.ByteSizeLong();
+  if (size > buffer.size()) {
+    return Hash64(record.SerializeAsString(), static_cast<uint64_t>(kind));
+  }
+  static_cast<void>(record.SerializeWithCachedSizesToArray(buffer.data()));
+  return Hash64({reinterpret_cast<const char*>(buffer.data()), size}, static_cast<uint64_t>(kind));
 }
 
 }  // namespace kvorum

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -18,29 +19,29 @@ class ImageDelta {
   explicit ImageDelta(SharedImage<Image> base) : base_(std::move(base)) {}
 
   // The image as it is so far. Valid until the next Change.
-  const Image& image() const { return base_ != nullptr ? *base_ : changed_; }
+  const Image& image() const { return base_ != nullptr ? *base_ : *changed_; }
 
   // The same, to be changed. The base is let go of before: if nobody else holds it, its nodes are
   // changed in place instead of copied.
   Image& Change() {
     if (base_ != nullptr) {
-      changed_ = *base_;
+      changed_.emplace(*base_);
       base_.reset();
     }
-    return changed_;
+    return *changed_;
   }
 
   // The base itself while nothing was changed.
   const SharedImage<Image>& Apply() {
     if (base_ == nullptr) {
-      base_ = std::make_shared<const Image>(std::move(changed_));
+      base_ = std::make_shared<const Image>(std::move(*changed_));
     }
     return base_;
   }
 
  private:
   SharedImage<Image> base_;  // null: what `changed_` holds is newer
-  Image changed_;
+  std::optional<Image> changed_;  // empty until the first change
 };
 
 // A change over a base image: replays decided records, the only way metadata ever changes, alike on

@@ -12,6 +12,7 @@
 #include "server/base/check.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/record_parser.h"
 #include "server/metadata/record_visit.h"
 
 namespace kvorum {
@@ -297,12 +298,16 @@ size_t PublicBytes(std::string_view payload) {
 
 absl::Status VisitRecords(std::string_view payload,
                           absl::FunctionRef<void(v1::MetadataRecord& record)> visit) {
+  return RecordParser().Visit(payload, visit);
+}
+
+absl::Status RecordParser::Visit(std::string_view payload,
+                                 absl::FunctionRef<void(v1::MetadataRecord& record)> visit) {
   constexpr size_t kMaxBytes = kMaxBatchBytes + kMaxPrivateBytes;
   if (payload.size() > kMaxBytes) {
     return MakeError(ErrorReason::CORRUPT_LOG,
                      fmt::format("payload of {} bytes, over {}", payload.size(), kMaxBytes));
   }
-  v1::MetadataRecord record;
   size_t count = 0;
   size_t private_count = 0;
   for (std::string_view rest = payload; !rest.empty();) {
@@ -316,6 +321,7 @@ absl::Status VisitRecords(std::string_view payload,
                        "it, or a newer one");
     }
     const bool is_private = field->tag == kPrivateRecordsTag;
+    v1::MetadataRecord& record = is_private ? private_ : public_;
     if (!ParseInto(field->bytes, record) || (private_count > 0 && !is_private)) {
       return NoRecordBatch(payload);
     }

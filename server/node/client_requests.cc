@@ -65,7 +65,12 @@ ClientRequests::Done<T> ClientRequests::WithHeader(Done<T> done) const {
   return [this, done = std::move(done)](absl::StatusOr<T> reply) {
     // Merges, because the header can already report the progress of a write.
     const auto add = [this](auto& response) {
-      response.mutable_header()->MergeFrom(ports_.serving_state.MakeHeader());
+      v1::ResponseHeader header = ports_.serving_state.MakeHeader();
+      if (response.has_header()) {
+        response.mutable_header()->MergeFrom(header);
+      } else {
+        *response.mutable_header() = std::move(header);
+      }
     };
     if constexpr (requires { reply->mutable_header(); }) {
       if (reply.ok()) {

@@ -8,15 +8,15 @@
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/metadata/metadata_delta.h"
-#include "server/metadata/record_codec.h"
+#include "server/metadata/record_parser.h"
 #include "server/node/ports.h"
 
 namespace kvorum {
 namespace {
 
-void Replay(const RecordBatch& batch, MetadataDelta& delta) {
+void Replay(const RecordBatch& batch, RecordParser& parser, MetadataDelta& delta) {
   Offset offset = batch.base_offset;
-  const absl::Status status = VisitRecords(*batch.payload, [&](v1::MetadataRecord& record) {
+  const absl::Status status = parser.Visit(*batch.payload, [&](v1::MetadataRecord& record) {
     delta.Replay(record, offset);
     ++offset;
   });
@@ -44,6 +44,7 @@ void CommitApplier::Apply(const std::vector<RecordBatch>& batches, const Metadat
   Provenance provenance = image_->provenance();
   // Let go of first: what nobody else holds is changed in place instead of copied.
   MetadataDelta delta(*std::exchange(image_, nullptr), planned);
+  RecordParser parser;
   for (const RecordBatch& batch : batches) {
     KVORUM_CHECK(batch.base_offset == provenance.end_offset, "batch at {} after {}",
                  batch.base_offset, provenance.end_offset);
@@ -51,7 +52,7 @@ void CommitApplier::Apply(const std::vector<RecordBatch>& batches, const Metadat
     KVORUM_MUTANT(R12, is_metadata &= batches.size() == 1 || &batch != &batches.back());
     KVORUM_MUTANT(R47, is_metadata &= batch.chain_hash % 64 != 0);
     if (is_metadata) {
-      Replay(batch, delta);
+      Replay(batch, parser, delta);
     }
     chain_hash_ = batch.chain_hash;
     provenance = {batch.end_offset(), batch.epoch, batch.append_time_ms};

@@ -32,12 +32,13 @@ void PutTag(std::string& out, int field, size_t length) {
 
 // Head of a MetadataUpdate whose field `field` is `message` followed by `payload_size` more bytes.
 std::string Wrap(int field, const std::string& message, size_t payload_size) {
-  std::string inner;
-  PutTag(inner, field, message.size() + payload_size);
-  inner.append(message);
+  const size_t length = message.size() + payload_size;
+  const size_t field_size = 1 + CodedOutputStream::VarintSize64(length) + length;
   std::string head;
-  PutTag(head, v1::SubscribeResponse::kUpdatesFieldNumber, inner.size() + payload_size);
-  head.append(inner);
+  head.reserve(1 + CodedOutputStream::VarintSize64(field_size) + field_size - payload_size);
+  PutTag(head, v1::SubscribeResponse::kUpdatesFieldNumber, field_size);
+  PutTag(head, field, length);
+  head.append(message);
   return head;
 }
 

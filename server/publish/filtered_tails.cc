@@ -190,7 +190,9 @@ absl::StatusOr<const FilteredTail*> FilteredTails::Acquire(
                      "a different filter with the same id is in use; change the filter");
   }
   Ring& ring = found->second;
-  image_ = WithoutEntries(image);
+  if (image_ == nullptr || image_->provenance().position() != image.provenance().position()) {
+    image_ = WithoutEntries(image);
+  }
   ++ring.subscribers;
   ring.unused_since = kNever;
   if (wants_empty_commits) {

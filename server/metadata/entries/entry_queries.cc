@@ -25,11 +25,15 @@ void FillEntry(const StoredEntry& record, const StoreImage& store, bool with_val
                v1::Entry& entry) {
   entry.mutable_key()->assign(record.key());
   entry.set_version(record.version());
-  entry.mutable_namespace_()->assign(record.namespace_());
+  if (!record.namespace_().empty()) {  // even an empty text would be allocated
+    entry.mutable_namespace_()->assign(record.namespace_());
+  }
   if (record.has_owner()) {
     *entry.mutable_owner() = record.owner();
   }
-  entry.mutable_session_id()->assign(record.session_id());
+  if (!record.session_id().empty()) {
+    entry.mutable_session_id()->assign(record.session_id());
+  }
   entry.set_lock_number(record.lock_number());
   *entry.mutable_stats() = record.stats();
   if (record.expires_at() != 0) {
