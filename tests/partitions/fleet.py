@@ -8,6 +8,7 @@ ReplicatedNode for "counters" as broker ID + 100. TRAITS is text that can contai
     prepares             it has on_prepare and on_cancelled, which print "prepared" or "cancelled" with PARTITION
     watches              it must print "ended TOKEN TIME" at each loss event
 
+The environment variables NODE_WITNESS and NODE_CAPACITY set the Node's options with these names.
 Its callbacks print "gained" or "lost" with TOPIC PARTITION TOKEN TIME, where times are nanoseconds of CLOCK_MONOTONIC.
 The Node's other timeouts equal its lease. It answers each of these commands with a line that starts with "=":
 
@@ -20,6 +21,11 @@ The Node's other timeouts equal its lease. It answers each of these commands wit
     hang PARTITION       makes them hang, until another partition is named
     delay CALLBACK MS    sets the duration of the callback "prepare", "gained" or "lost" for shards
     block, unblock       makes on_lost hang, and lets it return
+    load PARTITION AMOUNT
+                         calls add_load, if the Node owns that partition
+    fork                 forks a child that ends at once, and waits for it; Java and Go run the program `true`
+    spawn                starts `sleep 60` without closing descriptors, and answers with its process id
+    interrupt            sends a signal to each thread, or interrupts it in Java, and collects garbage
     required|caught-up|lagging|recovered PARTITION TOKEN FOLLOWER EPOCH
                          the required replicas after that report
     lock KEY             takes the lock KEY-lock, and from then on prints "saw VALUE" for each value of the entry KEY
@@ -64,6 +70,13 @@ def driver_command(bin_dir: Path, language: str) -> list[str | Path]:
     return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{classpath}:{classes}", "NodeDriver"]
 
 
+def start_witness(quorum: Quorum, path: Path) -> Process:
+    witness = quorum.spawn(quorum.bin_dir / "kvorumctl", "--endpoints", quorum.endpoints, "node", "witness", path,
+                           name="witness")
+    witness.expect("listening")
+    return witness
+
+
 @dataclasses.dataclass
 class Tenure:
     """One grant, as its node reported it."""
@@ -80,7 +93,7 @@ class Member:
     """One node, across its restarts. If it is `relayed`, clearing `link` cuts it off from the controllers."""
 
     def __init__(self, quorum: Quorum, node_id: int, command: list[str | Path], lease_s: float,
-                 endpoints: str, relayed: bool, traits: str = "") -> None:
+                 endpoints: str, relayed: bool, traits: str = "", **options: object) -> None:
         self.id, self.replica_id, self.address = node_id, node_id + REPLICA_ID_OFFSET, quorum.free_address()
         self.has_replica = Path(command[0]).name != "go_node_driver"
         self.link = threading.Event()
@@ -90,6 +103,7 @@ class Member:
         self._quorum = quorum
         self._command = [*command, str(node_id), self.address.split(":")[1], endpoints, str(int(lease_s * 1000)),
                          traits]
+        self._environment = PYTHON_ENVIRONMENT | {f"NODE_{name.upper()}": str(each) for name, each in options.items()}
         self._processes: list[Process] = []
         self._last_owned: dict[tuple[str, int, int], int] = {}
         self.start()
@@ -105,10 +119,13 @@ class Member:
                         if each["ephemeral"] and each["name"] == f"node-{self.id}"), default=self.id))
 
     def start(self) -> None:
-        self._processes.append(self._quorum.spawn(*self._command, name=f"node-{self.id}", env=PYTHON_ENVIRONMENT))
+        self._processes.append(self._quorum.spawn(*self._command, name=f"node-{self.id}", env=self._environment))
+
+    def begin_stop(self) -> None:
+        self._send(self.process, "stop")
 
     def stop(self) -> None:
-        self._send(self.process, "stop")
+        self.begin_stop()
         assert self.process.wait() == 0, self.process
 
     @staticmethod
@@ -168,10 +185,11 @@ class Fleet:
         return "".join(f"\nnode {member.id}: {line}" for member in self.members
                        for line in member.process.find("^[^=].*")[-30:])
 
-    def add(self, language: str, lease_s: float, endpoints: str = "", relayed: bool = True, traits: str = "") -> Member:
-        """Starts a node, and waits until its brokers are active."""
+    def add(self, language: str, lease_s: float, endpoints: str = "", relayed: bool = True, traits: str = "",
+            **options: object) -> Member:
+        """Starts a node, and waits until its brokers are active. The options are `witness` and `capacity`."""
         member = Member(self.quorum, len(self.members) + 1, driver_command(self.quorum.bin_dir, language), lease_s,
-                        endpoints or self.quorum.endpoints, relayed, traits)
+                        endpoints or self.quorum.endpoints, relayed, traits, **options)
         self.members.append(member)
         wait_for(lambda: member.ask("ready"), self)
         wait_for(lambda: not member.has_replica or member.replica_id in self.active_brokers(), self)
