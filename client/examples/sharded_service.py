@@ -3,6 +3,7 @@
 
 Each node keeps the counters of its shards in memory, and redirects requests for other keys to their owner. It saves a
 checkpoint every few seconds and when it gives a shard up. So a deploy loses no visit, and a crash only the last ones.
+If the topic has standbys, each one follows the checkpoints of its shard, so little remains to load after a crash.
 """
 import argparse
 import asyncio
@@ -62,14 +63,16 @@ class Checkpoints:
 
 
 class Service:
-    def __init__(self, client: kvorum.AsyncClient, topic: str, address: str, name: str) -> None:
-        self.topic = topic
+    def __init__(self, client: kvorum.AsyncClient, address: str, args: argparse.Namespace) -> None:
+        self.topic = args.topic
         self.address = address
-        self.checkpoints = Checkpoints(client, namespace=topic)
+        self.checkpoints = Checkpoints(client, namespace=self.topic)
         self.shards: dict[int, Counters] = {}
+        self.followers: dict[int, asyncio.Task[None]] = {}
         self.savers: dict[int, asyncio.Task[None]] = {}
-        self.router = kvorum.Router(client, topic)
-        self.node = kvorum.Node(client, name=name, address=address, topics=[topic], concurrency=16,
+        self.router = kvorum.Router(client, self.topic)
+        self.node = kvorum.Node(client, name=args.name, address=address, topics=[self.topic], concurrency=16,
+                                capacity=args.capacity, witness=args.witness,
                                 on_prepare=self.prepare_shard, on_cancelled=self.drop_shard,
                                 on_gained=self.open_shard, on_lost=self.close_shard)
 
@@ -78,12 +81,22 @@ class Service:
         counters = Counters(f"{shard.partition}-of-{shard.partition_count}")
         await self.checkpoints.load(counters)
         self.shards[shard.partition] = counters
+        self.followers[shard.partition] = asyncio.create_task(self.follow(counters))
+
+    async def follow(self, counters: Counters) -> None:
+        """Keeps a prepared shard current, because a standby can wait for a long time."""
+        while True:
+            await asyncio.sleep(CHECKPOINT_INTERVAL_S)
+            with contextlib.suppress(kvorum.CallError):  # `open_shard` catches up
+                await self.checkpoints.load(counters)
 
     async def drop_shard(self, shard: kvorum.Shard) -> None:
+        self.followers.pop(shard.partition).cancel()
         del self.shards[shard.partition]
 
     async def open_shard(self, grant: kvorum.Grant) -> None:
-        """Catches up, because the previous owner may have saved a checkpoint after `prepare_shard`."""
+        """Catches up, because the previous owner may have saved a checkpoint since the last load."""
+        self.followers.pop(grant.partition).cancel()
         counters = self.shards.pop(grant.partition)  # if the loading fails, no other callback follows
         await self.checkpoints.load(counters)
         self.shards[grant.partition] = counters
@@ -112,6 +125,7 @@ class Service:
             if owner is None or owner == self.address:
                 return HTTPStatus.SERVICE_UNAVAILABLE, "the shard is not open; try again"
             return HTTPStatus.TEMPORARY_REDIRECT, f"http://{owner}{key}"
+        self.node.add_load(grant)
         counters = self.shards[grant.partition]
         if method == "POST":
             counters.visits[key] = counters.visits.get(key, 0) + 1
@@ -140,7 +154,7 @@ async def serve(args: argparse.Namespace) -> None:
     host = host.strip("[]")
     address = f"[{host}]:{port}" if ":" in host else args.address  # Kubernetes adds no brackets to an IPv6 address
     async with kvorum.AsyncClient(args.endpoints, tls=tls) as client:
-        service = Service(client, args.topic, address, args.name)
+        service = Service(client, address, args)
         for number in (signal.SIGINT, signal.SIGTERM):
             asyncio.get_running_loop().add_signal_handler(number, service.node.stop)
         # The server outlasts the node, because a stopping node serves until its successors are ready.
@@ -153,6 +167,8 @@ def main() -> None:
     parser.add_argument("address", help="listen on this HOST:PORT, which other nodes must be able to reach")
     parser.add_argument("--topic", default="shards", help="serve this exclusive topic")
     parser.add_argument("--name", default="", help="show this name to operators instead of the host's")
+    parser.add_argument("--capacity", metavar="N", type=float, default=0, help="set the size relative to other nodes")
+    parser.add_argument("--witness", metavar="PATH", help="connect to `kvorumctl node witness PATH`")
     parser.add_argument("--endpoints", default=os.environ.get("KVORUM_ENDPOINTS", "localhost:7400"))
     parser.add_argument("--tls-directory", default=os.environ.get("KVORUM_TLS_DIRECTORY"))
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(message)s")

@@ -42,13 +42,13 @@ class ExampleService:
         self.addresses: dict[int, str] = collections.defaultdict(quorum.free_address)
         self.longest_wait_s = 0.0
 
-    def create_topic(self) -> None:
-        self.quorum.ctl("topic", "create", "shards", "--exclusive", f"-p{SHARDS}")
+    def create_topic(self, *flags: str) -> None:
+        self.quorum.ctl("topic", "create", "shards", "--exclusive", f"-p{SHARDS}", *flags)
 
-    def start(self, node: int, endpoints: str) -> None:
+    def start(self, node: int, endpoints: str, *flags: str) -> None:
         self.nodes[node] = self.quorum.spawn(
             TOP / "client/examples/sharded_service.py", self.addresses[node], f"--endpoints={endpoints}",
-            *self.quorum.tls_flags("visits"), env=PYTHON_ENVIRONMENT)
+            *self.quorum.tls_flags("visits"), *flags, env=PYTHON_ENVIRONMENT)
         wait_for(lambda: request(self.addresses[node], "GET", "/readyz"), self.nodes[node])
 
     def stop(self, node: int) -> None:
