@@ -209,41 +209,15 @@ ExitCode List(const CommandContext& context, const TopicArgs& args) {
       });
 }
 
-// Only the leader knows whether a claimed partition is open, so it is asked if it is reachable.
-// `call` then directs the later pages there too.
-Result<v1::GetTopicResponse> GetTopicWithStates(const CommandContext& context,
-                                                const v1::GetTopicRequest& request,
-                                                CallOptions& call) {
-  Result<v1::GetTopicResponse> answer = context.client->GetTopic(request, call);
-  if (!answer.ok() || !answer->topic().exclusive() || !request.page().page_token().empty()) {
-    return answer;
-  }
-  Result<v1::GetTopicResponse> of_leader = context.client->GetTopic(
-      request, {.timeout = std::chrono::seconds(3), .prefers_leader = true});
-  call.prefers_leader = of_leader.ok();
-  return of_leader.ok() ? of_leader : answer;
-}
-
 ExitCode Get(const CommandContext& context, const TopicArgs& args) {
-  CallOptions call;
-  const Result<v1::GetTopicResponse> answer = CollectPages<v1::GetTopicResponse>(
-      args.limit,
-      [&](const v1::PageRequest& page) {
-        v1::GetTopicRequest request;
-        if (args.ids.empty()) {
-          request.mutable_topic()->set_name(args.names.front());
-        } else {
-          request.mutable_topic()->set_topic_id(FromKafkaId(args.ids.front()));
-        }
-        *request.mutable_page() = page;
-        return GetTopicWithStates(context, request, call);
-      },
-      [](v1::GetTopicResponse& all, const v1::GetTopicResponse& page) {
-        *all.mutable_topic() = page.topic();
-        all.mutable_partitions()->MergeFrom(page.partitions());
-        return all.partitions_size();
-      });
-  return PrintList(
+  v1::TopicRef wanted;
+  if (args.ids.empty()) {
+    wanted.set_name(args.names.front());
+  } else {
+    wanted.set_topic_id(FromKafkaId(args.ids.front()));
+  }
+  const Result<v1::GetTopicResponse> answer = ReadTopic(context, wanted, args.limit);
+  const ExitCode exit_code = PrintList(
       context, answer,
       Table(
           {">PARTITION", ">LEADER", "REPLICAS", "ISR", "ELR", ">LEADER-EPOCH", ">PARTITION-EPOCH"}),
@@ -266,6 +240,10 @@ ExitCode Get(const CommandContext& context, const TopicArgs& args) {
                      CountText(partition.leader_epoch()), CountText(partition.partition_epoch())});
         }
       });
+  if (answer.ok() && !context.json()) {
+    PrintPlacement(answer->placement(), context.out);
+  }
+  return exit_code;
 }
 
 using SharedTopicArgs = std::shared_ptr<TopicArgs>;
