@@ -77,6 +77,26 @@ void AddProblemsOfService(const ServiceStatus& service, v1::HealthReport& report
   }
 }
 
+void AddPlacementProblems(const ServiceStatus& service, v1::HealthReport& report) {
+  if (service.has_oversized()) {
+    AddProblem(Kind::kPartitionsOversized, Severity::kWarning,
+               PartitionsAre(service, service.oversized()) +
+                   " busier than a whole node's share, so no move can level the load.",
+               "Find the busiest keys in the service, and cache them or split them into several "
+               "keys. Otherwise run a node with a higher capacity.",
+               report);
+  }
+  if (service.has_without_standby()) {
+    AddProblem(Kind::kPartitionsWithoutStandby, Severity::kWarning,
+               PartitionsAre(service, service.without_standby()) +
+                   " still without a prepared standby after five minutes.",
+               fmt::format("Run `kvorumctl topic get {}`. Run at least two nodes whose library "
+                           "supports standbys, and check their logs for failed preparations.",
+                           service.topic()),
+               report);
+  }
+}
+
 void AddUnservedProblem(const v1::DataPlaneStatus& status, v1::HealthReport& report) {
   const auto& first = status.unserved_partitions(0);
   AddProblem(
@@ -99,6 +119,7 @@ void AddUnservedProblem(const v1::DataPlaneStatus& status, v1::HealthReport& rep
 void AddServiceProblems(const v1::DataPlaneStatus& status, v1::HealthReport& report) {
   for (const ServiceStatus& service : status.services()) {
     AddProblemsOfService(service, report);
+    AddPlacementProblems(service, report);
   }
   if (!status.unserved_partitions().empty()) {
     AddUnservedProblem(status, report);

@@ -70,6 +70,22 @@ TEST(HealthTest, HealthyClustersHaveNoProblems) {
   EXPECT_EQ(Assess(HealthyView()).data_plane().state(), "healthy");
 }
 
+TEST(HealthTest, NamesOversizedPartitionsAndMissingStandbys) {
+  View view = HealthyView();
+  v1::DataPlaneStatus::Service& service = *view.mutable_data_plane()->add_services();
+  service.set_topic("carts");
+  service.mutable_oversized()->set_count(1);
+  service.mutable_oversized()->add_indexes(7);
+  service.mutable_without_standby()->set_count(12);
+  service.mutable_without_standby()->add_indexes(3);
+  const v1::HealthReport report = Assess(view);
+  ASSERT_EQ(report.problems_size(), 2);
+  EXPECT_EQ(report.problems(0).kind(), "partitions_oversized");
+  EXPECT_THAT(report.problems(0).text(), HasSubstr("Partition 7 of topic carts is busier"));
+  EXPECT_EQ(report.problems(1).kind(), "partitions_without_standby");
+  EXPECT_THAT(report.problems(1).text(), HasSubstr("Partitions 3 and 11 more of topic carts are"));
+}
+
 TEST(HealthTest, ADownVoterIsCriticalOnlyWithoutFaultTolerance) {
   View view = HealthyView(5);
   Expire(view, 4);
