@@ -156,9 +156,13 @@ func (k *leaseKeeper) register(ctx context.Context) (err error) {
 	defer cancel()
 	k.registration, err = v1.NewBrokerServiceClient(k.client).RegisterBroker(ctx, &v1.RegisterBrokerRequest{
 		BrokerId: -1, PreviousBrokerEpoch: -1, IncarnationId: k.incarnation[:], Endpoints: []*v1.Endpoint{k.endpoint},
-		Name: k.config.Name, Rack: k.config.Rack, Topics: k.config.Topics, EphemeralLease: durationpb.New(k.config.Lease)})
+		Name: k.config.Name, Rack: k.config.Rack, Topics: k.config.Topics, EphemeralLease: durationpb.New(k.config.Lease),
+		Capacity: k.config.Capacity})
 	if err != nil {
 		return err
+	}
+	if k.witness != nil {
+		k.witness.announce(k.registration.GetEphemeralId(), k.registration.BrokerEpoch, k.config.Lease)
 	}
 	stream, endStream := context.WithCancel(k.life)
 	k.incarnation, k.leaseStart, k.endStream = uuid.New(), time.Now(), endStream

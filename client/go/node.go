@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -30,6 +31,12 @@ type NodeConfig struct {
 	PrepareTimeout time.Duration
 	// StopTimeout is how long a stopping node waits for its successors to get ready. The default is 15 s.
 	StopTimeout time.Duration
+	// Capacity is the node's size relative to the other nodes, from 0.001 to 1,000,000. It is never a
+	// limit. The default, 0, counts as the mean of the others.
+	Capacity float64
+	// Witness is the path of the socket of `kvorumctl node witness`, which ends the lease as soon as
+	// this process has exited. Nothing may forward the socket. By default, a crash waits for the lease.
+	Witness string
 }
 
 // Node serves exclusive topics. No other node owns a partition while this one does. It has no
@@ -39,6 +46,7 @@ type Node struct {
 	config     NodeConfig
 	endpoint   *v1.Endpoint
 	table      *shardTable
+	witness    *witness // nil if there is none
 	hasStarted atomic.Bool
 	isActive   atomic.Bool // neither fenced nor stopping
 	// These two are from the last answer.
@@ -56,6 +64,10 @@ func (c *Client) NewNode(config NodeConfig) (*Node, error) {
 		return nil, invalidArgument("the node has no topics; name the exclusive topics that it serves")
 	case min(config.Lease, config.PrepareTimeout, config.StopTimeout) < 0:
 		return nil, invalidArgument("the node's lease and timeouts must not be negative")
+	case config.Capacity != 0 && !(config.Capacity >= 0.001 && config.Capacity <= 1e6):
+		return nil, invalidArgument("the node's capacity is %v, but must be from 0.001 to 1,000,000", config.Capacity)
+	case len(config.Witness) > maxSocketPath || strings.ContainsRune(config.Witness, 0):
+		return nil, invalidArgument("the witness's path must have at most %d bytes, and no NUL", maxSocketPath)
 	}
 	if net.ParseIP(host).IsUnspecified() {
 		c.config.Logger.Warn("kvorum: the node's address is a wildcard; give it one that its callers can reach",
@@ -80,6 +92,10 @@ func (n *Node) Serve(ctx context.Context, handler Handler) error {
 		return invalidArgument("a node can serve only once; create a new one")
 	}
 	n.table.parent, n.table.handler = context.WithoutCancel(ctx), handler
+	if n.config.Witness != "" {
+		n.witness = connectWitness(n.config.Witness, n.client.config.Logger)
+		defer n.witness.close() // this ends the lease, so it must follow the last handler
+	}
 	defer n.table.close()
 	return keepLease(ctx, n)
 }
@@ -104,5 +120,5 @@ func (n *Node) Shard(topic string, partition int32) *Shard {
 func (n *Node) ShardFor(topic, key string) *Shard {
 	n.table.mu.RLock()
 	defer n.table.mu.RUnlock()
-	return n.table.findOpen(partitionKey{topic, PartitionFor(key, n.table.partitionCounts[topic])})
+	return n.table.findOpenFor(topic, key)
 }

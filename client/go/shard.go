@@ -3,6 +3,9 @@ package kvorum
 import (
 	"context"
 	"errors"
+	"math"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	v1 "kvorum.invalid/kvorum.git/client/go/kvorumv1"
@@ -23,6 +26,9 @@ var (
 // After [Shard.Claim], it must return within one lease of the end of ctx, or the node lets its whole lease expire.
 // If it returns before ctx ends, the node declines the partition, and other nodes are tried first.
 // A panic on its goroutine has the same effect.
+//
+// On a topic with the config standby=true, it also runs for each standby, and then waits in
+// [Shard.Claim] for as long as the owner serves. Such handlers start after the others have called Claim.
 type Handler func(ctx context.Context, shard *Shard) error
 
 // Shard is one period in which a node prepares and serves a partition.
@@ -35,16 +41,24 @@ type Shard struct {
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
 	granted chan struct{}
+	load    atomic.Uint64 // the bits of a float64
+
+	// These three concern the requests of [Node.Admit].
+	requests       sync.WaitGroup
+	requestsLife   context.Context
+	cancelRequests context.CancelCauseFunc
 
 	// Guarded by table.mu.
-	token   int64
-	isReady bool
-	isOpen  bool
+	token      int64
+	isStandby  bool // it is neither incoming nor granted
+	isReady    bool
+	isOpen     bool
+	isDraining bool
 	// Claim has succeeded, and the controller has not reported the end of that claim. Only then
 	// must the next owner wait for the handler.
 	blocksRelease bool
 	state         any
-	since         time.Time // the start, the grant or the end of ctx, whichever was last
+	since         time.Time // the last of the start, the end of a standby, the grant and the end of ctx
 }
 
 // Claim asks the previous owner to release the shard, and waits until this node owns it. It fails
@@ -64,14 +78,32 @@ func (s *Shard) Claim() error {
 
 // Serve calls [Shard.Claim], lets [Node.ShardFor] find the shard, and waits until its context ends.
 // It returns [ErrShardMoving] or [ErrShardLost]. [Shard.State] passes state to requests.
-// Wait for requests in progress before the handler returns.
+// It also waits for the requests of [Node.Admit] and [Node.UnaryInterceptor]. Wait for any other
+// requests in progress before the handler returns.
 func (s *Shard) Serve(state any) error {
 	if err := s.Claim(); err != nil {
 		return err
 	}
 	s.table.change(func() { s.isOpen, s.state = true, state })
 	<-s.ctx.Done()
+	s.drain()
 	return context.Cause(s.ctx)
+}
+
+// AddLoad counts work for topics with the config levelling.by.load=true. One unit is about one
+// request. It ignores negative and non-finite amounts, and has no effect unless the node has the claim.
+func (s *Shard) AddLoad(amount float64) {
+	select {
+	case <-s.granted:
+	default:
+		return
+	}
+	for amount > 0 && amount <= math.MaxFloat64 {
+		old := s.load.Load()
+		if s.load.CompareAndSwap(old, math.Float64bits(min(math.Float64frombits(old)+amount, math.MaxFloat64))) {
+			return
+		}
+	}
 }
 
 // State returns the argument of [Shard.Serve].

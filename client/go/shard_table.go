@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"math"
 	"runtime/debug"
 	"slices"
 	"sync"
@@ -23,6 +24,7 @@ type partitionKey struct {
 type offer struct {
 	partitionCount int32
 	token          int64
+	isStandby      bool
 }
 
 // renewal is one ClaimPartitions call.
@@ -40,6 +42,7 @@ type shardTable struct {
 	config   NodeConfig
 	logger   *slog.Logger
 	now      func() time.Time
+	created  time.Time
 	changed  wakeup // there is something to report
 	handlers sync.WaitGroup
 	// These two are set before the first renewal.
@@ -57,7 +60,7 @@ type shardTable struct {
 }
 
 func newShardTable(config NodeConfig, logger *slog.Logger) *shardTable {
-	return &shardTable{config: config, logger: logger, now: time.Now, changed: make(wakeup, 1),
+	return &shardTable{config: config, logger: logger, now: time.Now, created: time.Now(), changed: make(wakeup, 1),
 		running: map[partitionKey]*Shard{}, offers: map[partitionKey]offer{}, declined: map[partitionKey]offer{},
 		partitionCounts: map[string]int32{}}
 }
@@ -89,11 +92,16 @@ func (t *shardTable) report() *renewal {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.loseAllIfExpired()
-	progress, ready := &v1.NodeProgress{}, map[partitionKey]offer{}
-	request := &v1.ClaimPartitionsRequest{HighestToken: t.highestToken, Progress: progress}
+	progress, ready, standbys := &v1.NodeProgress{AcceptsStandbys: true}, map[partitionKey]offer{}, map[partitionKey]offer{}
+	request := &v1.ClaimPartitionsRequest{HighestToken: t.highestToken, Progress: progress,
+		Capacity: t.config.Capacity, Load: t.loadReport()}
 	for key, s := range t.running {
 		hasEnded, elapsed := s.ctx.Err() != nil, t.now().Sub(s.since)
 		switch {
+		case s.isStandby: // it has no timeout, because its handler may be queued behind the others
+			if s.isReady && !hasEnded {
+				standbys[key] = t.offers[key]
+			}
 		case s.token == 0 && s.isReady && !hasEnded:
 			ready[key] = t.offers[key]
 		case s.token == 0:
@@ -117,6 +125,7 @@ func (t *shardTable) report() *renewal {
 	}
 	progress.OpeningTokens = append(progress.OpeningTokens, tokensOf(t.offers)...)
 	progress.Ready, progress.Declined = announcedSets(ready), announcedSets(t.declined)
+	progress.PreparedStandbys = announcedSets(standbys)
 	request.HeldTokens = slices.Concat(request.HeldTokens, progress.OpeningTokens, progress.ClosingTokens)
 	request.DeclinedTokens = tokensOf(t.declined)
 	return &renewal{sent: t.now(), request: request, declined: maps.Clone(t.declined)}
@@ -130,16 +139,11 @@ func (t *shardTable) apply(r *renewal) {
 	maps.DeleteFunc(t.declined, func(key partitionKey, o offer) bool { return r.declined[key] == o })
 	causeOfEnd := r.endedClaims()
 	maps.DeleteFunc(t.offers, func(_ partitionKey, o offer) bool { return o.token == 0 || causeOfEnd(o.token) != nil })
-	for _, set := range r.response.Incoming {
-		for _, index := range set.PartitionIndexes {
-			if key := (partitionKey{set.Topic, index}); t.offers[key].token == 0 && t.declined[key] == (offer{}) {
-				t.offers[key] = offer{partitionCount: set.PartitionCount}
-			}
-		}
-	}
+	t.announce(r.response.Standby, true)
+	t.announce(r.response.Incoming, false)
 	for _, claim := range r.response.Granted {
 		if claim.Token > t.highestToken && causeOfEnd(claim.Token) == nil {
-			t.offers[partitionKey{claim.Topic, claim.PartitionIndex}] = offer{claim.PartitionCount, claim.Token}
+			t.offers[partitionKey{claim.Topic, claim.PartitionIndex}] = offer{partitionCount: claim.PartitionCount, token: claim.Token}
 			t.partitionCounts[claim.Topic] = claim.PartitionCount
 		}
 		t.highestToken = max(t.highestToken, claim.Token)
@@ -158,9 +162,7 @@ func (t *shardTable) apply(r *renewal) {
 			s.end(ErrShardLost)
 		}
 	}
-	for key := range t.offers {
-		t.takeOffer(key)
-	}
+	t.takeOffers()
 	if closing < len(r.response.RevokedTokens) {
 		t.changed.notify() // no handler uses a revoked claim, so it can be released at once
 	}
@@ -228,15 +230,18 @@ func (t *shardTable) run(key partitionKey, s *Shard) {
 	if s.ctx.Err() == nil || (err != nil && !errors.Is(err, context.Cause(s.ctx)) && !errors.Is(err, s.ctx.Err())) {
 		t.logger.Error("kvorum: a shard's handler has failed", "topic", key.topic, "partition", key.index, "error", err)
 	}
+	s.drain() // the handler may have left Serve running on another goroutine
 	t.change(func() {
 		if s.ctx.Err() == nil {
 			t.declineOffer(key)
-			t.declined[key] = offer{s.PartitionCount, s.token}
+			t.declined[key] = offer{partitionCount: s.PartitionCount, token: s.token}
 		}
 		s.end(ErrShardLost)
 		delete(t.running, key)
 		t.loseAllIfExpired()
-		t.takeOffer(key)
+		if !t.offers[key].isStandby {
+			t.takeOffer(key)
+		}
 	})
 }
 
@@ -247,10 +252,24 @@ func (t *shardTable) timeLeft() time.Duration {
 }
 
 func (t *shardTable) findOpen(key partitionKey) *Shard {
-	if s := t.running[key]; s != nil && s.isOpen && s.ctx.Err() == nil && t.timeLeft() > 0 {
+	if s := t.running[key]; s != nil && s.isOpen && !s.isDraining && s.ctx.Err() == nil && t.timeLeft() > 0 {
 		return s
 	}
 	return nil
+}
+
+func (t *shardTable) findOpenFor(topic, key string) *Shard {
+	return t.findOpen(partitionKey{topic, PartitionFor(key, t.partitionCounts[topic])})
+}
+
+func (t *shardTable) loadReport() *v1.LoadReport {
+	report := &v1.LoadReport{ClockMs: t.now().Sub(t.created).Milliseconds()}
+	for _, s := range t.running {
+		if total := math.Float64frombits(s.load.Load()); total > 0 && (s.ctx.Err() == nil || s.blocksRelease) {
+			report.Tokens, report.Totals = append(report.Tokens, s.token), append(report.Totals, total)
+		}
+	}
+	return report
 }
 
 func (t *shardTable) loseAllIfExpired() {
@@ -274,6 +293,34 @@ func (t *shardTable) declineOffer(key partitionKey) {
 	}
 }
 
+func (t *shardTable) announce(sets []*v1.PartitionSet, isStandby bool) {
+	for _, set := range sets {
+		for _, index := range set.PartitionIndexes {
+			if key := (partitionKey{set.Topic, index}); t.offers[key].token == 0 && t.declined[key] == (offer{}) {
+				t.offers[key] = offer{partitionCount: set.PartitionCount, isStandby: isStandby}
+			}
+		}
+	}
+}
+
+// takeOffers postpones new standbys while another shard is being prepared. The end of that
+// preparation causes a renewal, whose answer leads here again.
+func (t *shardTable) takeOffers() {
+	for key, o := range t.offers {
+		if !o.isStandby || t.running[key] != nil {
+			t.takeOffer(key)
+		}
+	}
+	for _, s := range t.running {
+		if !s.isStandby && !s.isReady && s.ctx.Err() == nil {
+			return
+		}
+	}
+	for key := range t.offers {
+		t.takeOffer(key)
+	}
+}
+
 // takeOffer starts the partition's handler if none runs, and passes a claim on to it.
 func (t *shardTable) takeOffer(key partitionKey) {
 	o, isOffered := t.offers[key]
@@ -283,13 +330,21 @@ func (t *shardTable) takeOffer(key partitionKey) {
 	s := t.running[key]
 	if s == nil {
 		s = &Shard{Topic: key.topic, Partition: key.index, PartitionCount: o.partitionCount,
-			table: t, granted: make(chan struct{}), since: t.now()}
+			table: t, granted: make(chan struct{}), since: t.now(), isStandby: o.isStandby}
 		s.ctx, s.cancel = context.WithCancelCause(t.parent)
+		s.requestsLife, s.cancelRequests = context.WithCancelCause(context.Background())
 		t.running[key] = s
 		t.handlers.Add(1)
 		go t.run(key, s)
 	}
-	if o.token != 0 && s.token == 0 && s.ctx.Err() == nil {
+	if s.token != 0 || s.ctx.Err() != nil {
+		return
+	}
+	if s.isStandby != o.isStandby {
+		s.isStandby, s.since = o.isStandby, t.now()
+		t.changed.notify()
+	}
+	if o.token != 0 {
 		s.token, s.since = o.token, t.now()
 		close(s.granted)
 		delete(t.offers, key)
