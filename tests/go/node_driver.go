@@ -3,11 +3,15 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log"
 	"os"
+	"os/exec"
+	"os/signal"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync"
@@ -126,6 +130,29 @@ func (d *driver) handle(ctx context.Context, shard *kvorum.Shard) error {
 	return err
 }
 
+// disturb runs the commands that must not end the connection to the witness.
+func disturb(command string) []any {
+	switch command {
+	case "fork":
+		check(exec.Command("true").Run())
+	case "spawn":
+		child := exec.Command("sleep", "60")
+		check(child.Start())
+		return []any{child.Process.Pid}
+	case "interrupt":
+		signal.Notify(make(chan os.Signal, 1), unix.SIGUSR1)
+		threads, err := os.ReadDir("/proc/self/task")
+		check(err)
+		for _, thread := range threads {
+			_ = unix.Tgkill(os.Getpid(), number(thread.Name()), unix.SIGUSR1) // the thread may have ended
+		}
+		runtime.GC()
+	default:
+		log.Fatal("unknown command ", command)
+	}
+	return nil
+}
+
 func (d *driver) answer(words []string) (result []any) {
 	switch words[0] {
 	case "lock", "put", "time":
@@ -151,6 +178,10 @@ func (d *driver) answer(words []string) (result []any) {
 			return []any{shard.Partition}
 		}
 		return []any{-1}
+	case "load":
+		if shard := d.node.Shard("shards", int32(number(words[1]))); shard != nil {
+			shard.AddLoad(float64(number(words[2])))
+		}
 	case "ready":
 		if d.node.Ready() {
 			return []any{"ready"}
@@ -168,7 +199,7 @@ func (d *driver) answer(words []string) (result []any) {
 	case "unblock":
 		d.set("block", 0)
 	default:
-		log.Fatal("unknown command ", words)
+		return disturb(words[0])
 	}
 	return result
 }
@@ -179,8 +210,11 @@ func main() {
 	client, err := kvorum.New(kvorum.Config{Endpoints: endpoints})
 	check(err)
 	defer client.Close()
+	capacity, err := strconv.ParseFloat(cmp.Or(os.Getenv("NODE_CAPACITY"), "0"), 64)
+	check(err)
 	node, err := client.NewNode(kvorum.NodeConfig{Name: "node-" + id, Address: "127.0.0.1:" + port,
-		Topics: []string{"shards"}, Lease: lease, PrepareTimeout: lease, StopTimeout: lease})
+		Topics: []string{"shards"}, Lease: lease, PrepareTimeout: lease, StopTimeout: lease,
+		Capacity: capacity, Witness: os.Getenv("NODE_WITNESS")})
 	check(err)
 	plain, err := grpc.NewClient(strings.Split(endpoints, ",")[0], grpc.WithTransportCredentials(insecure.NewCredentials()))
 	check(err)
