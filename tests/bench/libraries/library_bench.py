@@ -3,14 +3,17 @@
 
 A load program takes "ENDPOINTS put|get CALLERS SECONDS". Each caller writes two keys of its own with 256 bytes, and
 then makes one call after another. The program prints calls per second, p50 and p99 in milliseconds, and the number of
-failed calls. For another store, copy load.go and replace its function `open`.
+failed calls. For another store, copy load.go and replace its function `open`. For Oxia, use the
+asynchronous client with WithBatchLinger(time.Millisecond), and wait for each result.
 
 The contenders take turns in each round, and each has three members. The exit code does not depend on the rates.
 """
 import argparse
 import dataclasses
+import json
 import os
 import shlex
+import shutil
 import statistics
 import sys
 from collections import defaultdict
@@ -62,10 +65,30 @@ def start_etcd(box: Sandbox, program: str) -> str:
     return ",".join(clients)
 
 
+def start_oxia(box: Sandbox, program: str) -> str:
+    """Starts three servers that replicate one shard, and returns the address of the first."""
+    folder = box.folder / "oxia"
+    folder.mkdir()
+    program = os.path.abspath(shutil.which(program) or program)  # it runs in that folder
+    servers = [{"public": box.free_address(), "internal": box.free_address()} for _ in range(3)]
+    for member, server in enumerate(servers):
+        box.spawn(program, "server", f"--public-addr={server['public']}", f"--internal-addr={server['internal']}",
+                  f"--metrics-addr={box.free_address()}", f"--data-dir=db{member}", f"--wal-dir=wal{member}",
+                  "--wal-sync-data=true", cwd=folder)
+    namespace = {"name": "default", "initialShardCount": 1, "replicationFactor": 3}
+    (folder / "cluster.yaml").write_text(json.dumps({"namespaces": [namespace], "servers": servers}), encoding="utf-8")
+    box.spawn(program, "coordinator", f"--cconfig={folder}/cluster.yaml", f"--metrics-addr={box.free_address()}",
+              f"--public-addr={box.free_address()}", f"--internal-addr={box.free_address()}",
+              "--metadata=file", cwd=folder).expect("Elected new leader")
+    return servers[0]["public"]
+
+
 def start_contenders(box: Sandbox, options: argparse.Namespace) -> list[Contender]:
     contenders = []
     if options.etcd:
         contenders.append(Contender("etcd", [*shlex.split(options.etcd[1]), start_etcd(box, options.etcd[0])]))
+    if options.oxia:
+        contenders.append(Contender("Oxia", [*shlex.split(options.oxia[1]), start_oxia(box, options.oxia[0])]))
     contenders += [Contender(name, [*shlex.split(load), endpoints]) for name, endpoints, load in options.peer]
     quorum = box.enter_context(Quorum(options.bin_dir, flags=options.flag))
     quorum.wait_until_ready()
@@ -95,6 +118,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("bin_dir", type=Path, help="with kvorumd, kvorumctl and library_load")
     parser.add_argument("--libraries", default="go", help=f"some of {','.join(LIBRARIES)}; default: %(default)s")
     parser.add_argument("--etcd", nargs=2, metavar=("SERVER", "LOAD"), help="start etcd, and compare with it")
+    parser.add_argument("--oxia", nargs=2, metavar=("SERVER", "LOAD"), help="start Oxia, and compare with it")
     parser.add_argument("--peer", nargs=3, action="append", default=[], metavar=("NAME", "ENDPOINTS", "LOAD"),
                         help="compare with a store that is already running")
     parser.add_argument("--load", nargs=2, action="append", default=[], metavar=("NAME", "LOAD"),

@@ -5,9 +5,9 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"log"
-	"os"
 	"slices"
 	"strconv"
 	"sync"
@@ -19,11 +19,23 @@ import (
 
 type call func(ctx context.Context, key string) error
 
-var value = bytes.Repeat([]byte("v"), 256)
+var (
+	value        = bytes.Repeat([]byte("v"), 256)
+	isUnbatched  = flag.Bool("unbatched", false, "turn the library's batching off")
+	largeCallers = flag.Int("large-callers", 0, "add this many unmeasured callers that write large values")
+	largeBytes   = flag.Int("large-bytes", 1_000_000, "set the size of those values")
+)
 
 // open is the only function that depends on the store.
 func open(endpoints string) (put, get call) {
-	client := must(kvorum.New(kvorum.Config{Endpoints: endpoints}))
+	client := must(kvorum.New(kvorum.Config{Endpoints: endpoints, DisableBatching: *isUnbatched}))
+	for caller := range *largeCallers {
+		go func() {
+			for large := make([]byte, *largeBytes); ; {
+				must(client.Put(context.Background(), fmt.Sprint("bench-large", caller), large))
+			}
+		}()
+	}
 	return func(ctx context.Context, key string) error { return failure(client.Put(ctx, key, value)) },
 		func(ctx context.Context, key string) error { return failure(client.Get(ctx, key)) }
 }
@@ -50,12 +62,12 @@ func inParallel(callers int, work func(caller int, keys [2]string)) {
 }
 
 func main() {
-	if len(os.Args) != 5 {
-		log.Fatal("usage: load ENDPOINTS put|get CALLERS SECONDS")
+	if flag.Parse(); flag.NArg() != 4 {
+		log.Fatal("usage: load [FLAGS] ENDPOINTS put|get CALLERS SECONDS")
 	}
-	put, get := open(os.Args[1])
-	work := map[string]call{"put": put, "get": get}[os.Args[2]]
-	callers, length := must(strconv.Atoi(os.Args[3])), must(time.ParseDuration(os.Args[4]+"s"))
+	put, get := open(flag.Arg(0))
+	work := map[string]call{"put": put, "get": get}[flag.Arg(1)]
+	callers, length := must(strconv.Atoi(flag.Arg(2))), must(time.ParseDuration(flag.Arg(3)+"s"))
 	ctx, cancel := context.WithTimeout(context.Background(), length+time.Minute)
 	defer cancel()
 	inParallel(callers, func(_ int, keys [2]string) { must(0, errors.Join(put(ctx, keys[0]), put(ctx, keys[1]))) })
