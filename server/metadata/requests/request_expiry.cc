@@ -151,17 +151,16 @@ std::optional<v1::MetadataRecord> ExpireRequests(const RequestsImage& image,
   v1::MetadataRecord record;
   v1::ExpireRequestsRecord& expiry = *record.mutable_expire_requests();
   RemovalPlan plan(image, options.added, total);
-  plan.RemoveWhile([](const OwnerShare&) { return 0; },
-                   [&](const OwnerShare& share) {
-                     const bool is_over =
-                         plan.total().count > target.count || plan.total().bytes > target.bytes;
-                     if (share.oldest->key >= options.aged_below &&
-                         (options.has_owners || !is_over)) {
-                       return false;
-                     }
-                     expiry.set_below_offset(share.oldest->key.value() + 1);
-                     return true;
-                   });
+  plan.RemoveWhile(
+      [](const OwnerShare&) { return 0; },
+      [&](const OwnerShare& share) {
+        const bool is_over = plan.total().count > target.count || plan.total().bytes > target.bytes;
+        if (share.oldest->key >= options.aged_below && (options.has_owners || !is_over)) {
+          return false;
+        }
+        expiry.set_below_offset(share.oldest->key.value() + 1);
+        return true;
+      });
   if (options.has_owners) {
     EvictLargest(plan, &Amount::bytes, target);
     EvictLargest(plan, &Amount::count, target);
