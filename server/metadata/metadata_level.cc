@@ -70,18 +70,17 @@ int32_t LevelOfMoves(const TopicsImage& topics) {
 }
 
 int32_t LevelOfLease(const v1::LeaseRecord& lease) {
+  if (lease.capacity() != 0) {
+    return kPlacementLevel;
+  }
   return lease.reports_progress() || lease.stopping() || !lease.principal().empty() ? kServicesLevel
                                                                                     : kClaimsLevel;
 }
 
 int32_t LevelOfConfig(const v1::ConfigRecord& config) {
   if (config.resource_type() == v1::CONFIG_RESOURCE_TYPE_TOPIC &&
-      config.name() == kLevellingDelay) {
-    return kServicesLevel;
-  }
-  if (config.resource_type() == v1::CONFIG_RESOURCE_TYPE_TOPIC &&
-      config.name() == kParkedPartitions) {
-    return kParkingLevel;
+      IsExclusiveTopicKey(config.name())) {
+    return config.name() == kLevellingDelay ? kServicesLevel : kPlacementLevel;
   }
   return config.has_secret() ? kSecretsLevel : kSettingsLevel;
 }

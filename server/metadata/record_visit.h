@@ -135,7 +135,7 @@ enum MetadataLevel : int32_t {
   kBalanceOutcomeLevel = 8,  // outcomes, excluded topics and requested rates in BalanceRecord
   kClaimsLevel = 8,          // exclusive topics, leases and claims
   kServicesLevel = 9,        // the topics of brokers, ephemeral nodes and prepared moves
-  kParkingLevel = 10,        // the config parked.partitions
+  kPlacementLevel = 10,      // capacities, and the configs for parking, loads and standbys
   kStoreLevel = 10,          // large values, and the statistics, expiry and limits of entries
 };
 inline constexpr int32_t kMinMetadataLevel = kFirstLevel;
@@ -159,7 +159,7 @@ inline constexpr std::array kHeldFromLevel = {
     "the history of a Kafka cluster, which cannot be deleted",
     "registrations with topics or a name, leases of nodes that prepare for moves, moves of "
     "exclusive partitions, or the config levelling.delay.ms",
-    "the config parked.partitions, "
+    "nodes with a capacity, configs for parking, loads or standbys, "
     "values above 64 KiB, entries with a time to live, or changed limits of the store",
 };
 static_assert(kHeldFromLevel.size() == kMaxMetadataLevel);

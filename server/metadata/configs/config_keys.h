@@ -22,7 +22,15 @@ inline constexpr char kUnfenceEnable[] = "broker.unfence.enable";
 
 // The keys of exclusive topics, which a Kafka cluster does not have.
 inline constexpr char kLevellingDelay[] = "levelling.delay.ms";
+inline constexpr char kLevellingByLoad[] = "levelling.by.load";
+inline constexpr char kMovesPerHour[] = "levelling.moves.per.hour";
 inline constexpr char kParkedPartitions[] = "parked.partitions";
+inline constexpr char kStandby[] = "standby";
+
+inline bool IsExclusiveTopicKey(std::string_view name) {
+  return name == kLevellingDelay || name == kLevellingByLoad || name == kMovesPerHour ||
+         name == kParkedPartitions || name == kStandby;
+}
 
 inline constexpr size_t kMaxConfigValueBytes = 32'767;  // Kafka's: a signed 16-bit length
 inline constexpr size_t kMaxSecretNameBytes = 512;

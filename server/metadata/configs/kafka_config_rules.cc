@@ -203,7 +203,7 @@ absl::Status CheckKafkaBrokerConfigsAgree(const PlannedConfigs& configs) {
 
 const ConfigKeyInfo* FindClusterConfigKey(const MetadataImage& image, v1::ConfigResourceType type,
                                           std::string_view name) {
-  if ((name == kLevellingDelay || name == kParkedPartitions) && image.kafka().is_enabled()) {
+  if (IsExclusiveTopicKey(name) && image.kafka().is_enabled()) {
     return nullptr;
   }
   const ConfigKeyInfo* key = FindConfigKey(type, name);

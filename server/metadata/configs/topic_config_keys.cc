@@ -266,6 +266,11 @@ constexpr auto kInternalTopicKeys = std::to_array<ConfigKeyInfo>({
                   .default_value = "1073741824",
                   .min = 14,
                   .documentation = "overrides segment.bytes, also with less than 1 MiB"},
+    ConfigKeyInfo{.name = kLevellingByLoad,
+                  .type = v1::CONFIG_TYPE_BOOLEAN,
+                  .default_value = "false",
+                  .documentation = "whether the nodes of an exclusive topic get even loads, "
+                                   "instead of even numbers of partitions"},
     ConfigKeyInfo{.name = kLevellingDelay,
                   .type = v1::CONFIG_TYPE_INT,
                   .default_value = "0",
@@ -273,10 +278,21 @@ constexpr auto kInternalTopicKeys = std::to_array<ConfigKeyInfo>({
                   .max = 3'600'000,
                   .documentation = "how long the nodes of an exclusive topic must be unchanged "
                                    "before partitions move to even them out"},
+    ConfigKeyInfo{.name = kMovesPerHour,
+                  .type = v1::CONFIG_TYPE_INT,
+                  .default_value = "-1",
+                  .min = -1,
+                  .documentation = "how many partitions may move in an hour to even out the load; "
+                                   "-1: as many as the topic has"},
     ConfigKeyInfo{.name = kParkedPartitions,
                   .type = v1::CONFIG_TYPE_LIST,
                   .form = &kPartitionIndexes,
                   .documentation = "the partitions of an exclusive topic that no node may serve"},
+    ConfigKeyInfo{.name = kStandby,
+                  .type = v1::CONFIG_TYPE_BOOLEAN,
+                  .default_value = "false",
+                  .documentation = "whether a second node keeps each partition of an exclusive "
+                                   "topic prepared"},
 });
 
 }  // namespace

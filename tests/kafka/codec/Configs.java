@@ -92,8 +92,10 @@ public final class Configs {
           compare(type, name, value);
         }
         checkDefault(type, key, defaults.get(name));
-      } else if (name.equals("levelling.delay.ms") || name.equals("parked.partitions")) {
-        compare(type, name, "1"); // both are for exclusive topics, so Kafka topics refuse them
+      } else if (name.matches("levelling\\..*|parked\\.partitions|standby")) {
+        // These are for exclusive topics, so Kafka topics refuse them.
+        compare(type, name, "1");
+        compare(type, name, "true");
       } else if (Tool.IS_NEWEST_KAFKA
           && type != Type.BROKER) { // brokers ignore keys of later releases
         failures.add("only Kvorum has " + type + " " + name);
