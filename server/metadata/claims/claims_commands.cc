@@ -26,8 +26,7 @@ int CountItems(const PartitionSets& sets) {
   return count;
 }
 
-absl::Status CheckClaimRequest(const MetadataImage& image,
-                               const v1::ClaimPartitionsRequest& request) {
+absl::Status CheckClaimRequest(const v1::ClaimPartitionsRequest& request) {
   KVORUM_RETURN_IF_ERROR(CheckBrokerId(request.broker_id()));
   if (request.options().ByteSizeLong() > 0) {
     return InvalidRequest(
@@ -37,9 +36,20 @@ absl::Status CheckClaimRequest(const MetadataImage& image,
   if (std::max({request.held_tokens_size(), request.declined_tokens_size(),
                 progress.opening_tokens_size(), progress.closing_tokens_size(),
                 progress.stalled_tokens_size(), CountItems(progress.ready()),
-                CountItems(progress.declined())}) > kMaxClaimsPerLease) {
+                CountItems(progress.declined()), CountItems(progress.prepared_standbys()),
+                request.load().tokens_size()}) > kMaxClaimsPerLease) {
     return InvalidRequest(fmt::format("a node can hold at most {} claims", kMaxClaimsPerLease));
   }
+  if (request.load().tokens_size() != request.load().totals_size()) {
+    return InvalidRequest("the load report must have one total for each token");
+  }
+  if (request.has_exited() && (!request.topics().empty() || !request.held_tokens().empty())) {
+    return InvalidRequest("a node that has exited serves nothing; send no topics and no tokens");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckClaimant(const MetadataImage& image, const v1::ClaimPartitionsRequest& request) {
   const BrokerId id(request.broker_id());
   KVORUM_RETURN_IF_ERROR(
       CheckBrokerEpoch(image.brokers(), id, BrokerEpoch(request.broker_epoch())));
@@ -69,9 +79,10 @@ absl::StatusOr<v1::LeaseRecord> PlanRenewal(const CommandContext& context,
   // A lower max-lease-ms must not end the nodes that already run.
   constexpr Duration kHighestSetting = std::chrono::hours(24);
   const bool has_had_lease = stored != nullptr || request.highest_token() > 0;
-  KVORUM_ASSIGN_OR_RETURN(v1::LeaseRecord lease,
-                          PlanLease(context, request.topics(), request.lease(),
-                                    has_had_lease ? kHighestSetting : context.policy.max_lease));
+  KVORUM_ASSIGN_OR_RETURN(
+      v1::LeaseRecord lease,
+      PlanLease(context, request.topics(), request.lease(),
+                has_had_lease ? kHighestSetting : context.policy.max_lease, request.capacity()));
   if (stored != nullptr && stored->duration_ms() != lease.duration_ms()) {
     return InvalidRequest(
         fmt::format("the lease is {} ms; register again to change it", stored->duration_ms()));
@@ -85,6 +96,20 @@ absl::StatusOr<v1::LeaseRecord> PlanRenewal(const CommandContext& context,
     lease.set_principal(stored == nullptr ? "" : stored->principal());
   }
   return lease;
+}
+
+// The lease can outlive its registration, because a node with a fixed id may have restarted
+// already.
+absl::StatusOr<CommandResult<v1::ClaimPartitionsResponse>> EndLeaseOfExitedNode(
+    const CommandContext& context, const v1::ClaimPartitionsRequest& request,
+    const v1::LeaseRecord* stored) {
+  CommandResult<v1::ClaimPartitionsResponse> result;
+  if (stored == nullptr || stored->broker_id() != request.broker_id()) {
+    KVORUM_RETURN_IF_ERROR(CheckClaimant(context.image, request));
+  } else if (stored->generation() == context.generation) {
+    result.records.emplace_back().mutable_remove_lease()->set_broker_epoch(request.broker_epoch());
+  }
+  return result;
 }
 
 // Decides one call of ClaimPartitions.
@@ -300,9 +325,13 @@ class ClaimsUpdate {
 
 absl::StatusOr<CommandResult<v1::ClaimPartitionsResponse>> Execute(
     const CommandContext& context, const v1::ClaimPartitionsRequest& request) {
-  KVORUM_RETURN_IF_ERROR(CheckClaimRequest(context.image, request));
+  KVORUM_RETURN_IF_ERROR(CheckClaimRequest(request));
   const v1::LeaseRecord* stored =
       context.image.claims().FindLease(BrokerEpoch(request.broker_epoch()));
+  if (request.has_exited()) {
+    return EndLeaseOfExitedNode(context, request, stored);
+  }
+  KVORUM_RETURN_IF_ERROR(CheckClaimant(context.image, request));
   KVORUM_ASSIGN_OR_RETURN(v1::LeaseRecord lease, PlanRenewal(context, request, stored));
   if (stored != nullptr && stored->generation() != context.generation) {
     // A recovery may have lost the end of this lease, so it must expire.

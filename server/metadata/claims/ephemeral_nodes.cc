@@ -80,9 +80,9 @@ absl::StatusOr<CommandResult<v1::RegisterBrokerResponse>> RegisterEphemeralNode(
     const CommandContext& context, const v1::RegisterBrokerRequest& request,
     v1::RegisterBrokerRecord record) {
   KVORUM_RETURN_IF_ERROR(CheckEphemeralRequest(context.image, request));
-  KVORUM_ASSIGN_OR_RETURN(
-      v1::LeaseRecord lease,
-      PlanLease(context, request.topics(), request.ephemeral_lease(), context.policy.max_lease));
+  KVORUM_ASSIGN_OR_RETURN(v1::LeaseRecord lease,
+                          PlanLease(context, request.topics(), request.ephemeral_lease(),
+                                    context.policy.max_lease, request.capacity()));
   KVORUM_ASSIGN_OR_RETURN(const Broker* earlier,
                           FindRegistrationOrCapacity(context, request.incarnation_id()));
   const BrokerId id =

@@ -7,6 +7,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/record_visit.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/topics/topic_validation.h"
 
@@ -14,7 +15,14 @@ namespace kvorum {
 
 absl::StatusOr<v1::LeaseRecord> PlanLease(
     const CommandContext& context, const google::protobuf::RepeatedPtrField<std::string>& topics,
-    const google::protobuf::Duration& duration, Duration longest) {
+    const google::protobuf::Duration& duration, Duration longest, double capacity) {
+  constexpr double kLowestCapacity = 0.001;
+  constexpr double kHighestCapacity = 1'000'000;
+  const bool is_in_range = capacity >= kLowestCapacity && capacity <= kHighestCapacity;
+  if (capacity != 0 && !is_in_range) {
+    return InvalidRequest(fmt::format("the capacity must be from {} to {}, or 0 for none",
+                                      kLowestCapacity, kHighestCapacity));
+  }
   if (context.image.kafka().is_enabled()) {
     return InvalidRequest("a Kafka cluster has no exclusive topics; use a separate cluster");
   }
@@ -37,6 +45,9 @@ absl::StatusOr<v1::LeaseRecord> PlanLease(
   v1::LeaseRecord lease;
   lease.set_duration_ms(std::chrono::ceil<std::chrono::milliseconds>(length).count());
   lease.set_generation(context.generation);
+  if (is_in_range && context.image.features().metadata_level() >= kPlacementLevel) {
+    lease.set_capacity(capacity);
+  }
   const std::set<std::string> sorted(topics.begin(), topics.end());
   lease.mutable_topics()->Assign(sorted.begin(), sorted.end());
   return lease;
@@ -44,6 +55,18 @@ absl::StatusOr<v1::LeaseRecord> PlanLease(
 
 bool Serves(const v1::LeaseRecord& lease, const Topic& topic) {
   return std::binary_search(lease.topics().begin(), lease.topics().end(), *topic.name);
+}
+
+double DefaultCapacity(const MetadataImage& image, const Topic& topic) {
+  double total = 0;
+  int count = 0;
+  for (const auto& [epoch, lease] : image.claims().leases) {
+    if (lease->capacity() > 0 && Serves(*lease, topic)) {
+      total += lease->capacity();
+      ++count;
+    }
+  }
+  return count == 0 ? 1 : total / count;
 }
 
 const Broker* FindHolder(const MetadataImage& image, const v1::LeaseRecord& lease) {

@@ -14,9 +14,12 @@ inline constexpr int kMaxClaimsPerLease = 50'000;
 // Validates the terms of a lease, and returns its record without the broker.
 absl::StatusOr<v1::LeaseRecord> PlanLease(
     const CommandContext& context, const google::protobuf::RepeatedPtrField<std::string>& topics,
-    const google::protobuf::Duration& duration, Duration longest);
+    const google::protobuf::Duration& duration, Duration longest, double capacity);
 
 bool Serves(const v1::LeaseRecord& lease, const Topic& topic);
+
+// Returns the capacity that counts for the nodes of `topic` that have stated none.
+double DefaultCapacity(const MetadataImage& image, const Topic& topic);
 
 // Returns the registration that `lease` belongs to, or null if that has ended.
 const Broker* FindHolder(const MetadataImage& image, const v1::LeaseRecord& lease);
