@@ -162,7 +162,7 @@ void ExclusiveTopics::NoteRenewal(TimePoint now, const v1::ClaimPartitionsReques
   }
   // A node that leads a partition that it has just released may not be able to claim it again.
   const bool may_lead_in_vain = has_records && response.is_waiting();
-  const bool has_report_changed = reports_.Note(image(), request, response);
+  const bool has_report_changed = reports_.Note(image(), request, response, {});
   if (NoteProgress(now, *lease, response) || has_report_changed || may_lead_in_vain) {
     MarkTopicsOf(*lease);
   }

@@ -31,7 +31,11 @@ void AddUnclaimed(const MetadataImage& image, const v1::ClaimPartitionsRequest& 
 NodeReport MakeNodeReport(const MetadataImage& image, const v1::ClaimPartitionsRequest& request,
                           const v1::ClaimPartitionsResponse& response) {
   const v1::NodeProgress& progress = request.progress();
-  NodeReport report{.is_blocked = progress.is_blocked()};
+  NodeReport report{.is_blocked = progress.is_blocked(),
+                    .accepts_standbys = progress.accepts_standbys()};
+  for (const PartitionKey& partition : ResolvePartitions(image, progress.prepared_standbys())) {
+    report.prepared_standbys.insert(partition);
+  }
   const auto add = [&](int64_t token, PartitionOwner::State state) {
     const Claim* claim = image.claims().Find(BrokerEpoch(request.broker_epoch()), token);
     if (claim != nullptr && request.has_progress()) {
@@ -63,6 +67,24 @@ NodeReport MakeNodeReport(const MetadataImage& image, const v1::ClaimPartitionsR
 
 }  // namespace
 
+std::vector<PartitionKey> ResolvePartitions(
+    const MetadataImage& image, const google::protobuf::RepeatedPtrField<v1::PartitionSet>& sets) {
+  std::vector<PartitionKey> partitions;
+  for (const v1::PartitionSet& set : sets) {
+    const Topic* topic = image.topics().Find(set.topic());
+    if (topic == nullptr || !topic->is_exclusive ||
+        set.partition_count() != topic->partition_count()) {
+      continue;
+    }
+    for (const int32_t index : set.partition_indexes()) {
+      if (index >= 0 && index < topic->partition_count()) {
+        partitions.push_back({topic->id, index});
+      }
+    }
+  }
+  return partitions;
+}
+
 std::string NameOfNode(const MetadataImage& image, BrokerId id) {
   const Broker* broker = image.brokers().Find(id);
   return broker == nullptr || broker->name.empty() ? fmt::format("broker {}", id) : broker->name;
@@ -74,15 +96,50 @@ PartitionOwner::State NodeReport::StateOf(const PartitionKey& partition) const {
 }
 
 bool NodeReports::Note(const MetadataImage& image, const v1::ClaimPartitionsRequest& request,
-                       const v1::ClaimPartitionsResponse& response) {
+                       const v1::ClaimPartitionsResponse& response, PartitionRates loads) {
   const BrokerEpoch lease(request.broker_epoch());
   const NodeReport first;
   const NodeReport& before = by_lease_.Contains(lease) ? *Find(lease) : first;
   NodeReport report = MakeNodeReport(image, request, response);
+  report.loads = std::move(loads);
   const bool has_changed =
       report.is_blocked != before.is_blocked || report.stalled_tokens != before.stalled_tokens;
   by_lease_.Insert(lease, std::make_shared<const NodeReport>(std::move(report)));
   return has_changed;
+}
+
+void NodeReports::Forget(BrokerEpoch lease) {
+  by_lease_.Erase(lease);
+  standbys_.ForgetLease(lease);
+}
+
+void NodeReports::ForgetTopic(const Uuid& topic_id) {
+  held_back_.Erase(topic_id);
+  moves_.Erase(topic_id);
+  standbys_.ForgetTopic(topic_id);
+}
+
+void NodeReports::SetMoves(const Uuid& topic_id, RecentMoves moves) {
+  moves_.Insert(topic_id, std::make_shared<const RecentMoves>(std::move(moves)));
+}
+
+RecentMoves NodeReports::MovesOf(const Uuid& topic_id) const {
+  const auto* moves = moves_.Find(topic_id);
+  return moves == nullptr ? RecentMoves() : **moves;
+}
+
+bool NodeReports::HasPreparedStandby(const PartitionKey& partition) const {
+  const std::optional<BrokerEpoch> standby = standbys_.Find(partition);
+  const NodeReport* report = standby.has_value() ? Find(*standby) : nullptr;
+  return report != nullptr && report->prepared_standbys.contains(partition);
+}
+
+std::optional<double> NodeReports::LoadOf(const Claim& claim) const {
+  const NodeReport* report = Find(claim.lease);
+  const PartitionKey partition{claim.topic_id, claim.partition};
+  return report != nullptr && report->loads.contains(partition)
+             ? std::optional(report->loads.at(partition))
+             : std::nullopt;
 }
 
 void NodeReports::SetHeldBack(const Uuid& topic_id, HeldBackPartitions partitions) {
@@ -118,6 +175,9 @@ PartitionOwner NodeReports::DescribeOwner(const MetadataImage& image, const Topi
                                       : report->StateOf({topic.id, index}));
     owner.set_token(claim->token);
     owner.set_granted_ms(claim->token / 1'000);  // metadata rule K5
+    if (const std::optional<double> load = LoadOf(*claim)) {
+      owner.set_load(*load);
+    }
   } else if (const Broker* leader = image.brokers().Find(id)) {
     const NodeReport* report = Find(leader->epoch);
     const bool is_full =
@@ -132,6 +192,12 @@ PartitionOwner NodeReports::DescribeOwner(const MetadataImage& image, const Topi
   owner.set_name(id == kNoLeader ? "" : NameOfNode(image, id));
   if (const BrokerId next = PlannedOwner(partition); next != id && next != kNoOwner) {
     owner.set_next_name(NameOfNode(image, next));
+  }
+  const std::optional<BrokerEpoch> standby = standbys_.Find({topic.id, index});
+  const v1::LeaseRecord* lease = standby ? image.claims().FindLease(*standby) : nullptr;
+  if (lease != nullptr && lease->broker_id() != id.value()) {
+    owner.set_standby_name(NameOfNode(image, BrokerId(lease->broker_id())));
+    owner.set_is_standby_prepared(HasPreparedStandby({topic.id, index}));
   }
   return owner;
 }
