@@ -6,6 +6,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/claims/placement_view.h"
 #include "server/metadata/paging.h"
 #include "server/metadata/topics/partition_info.h"
 #include "server/metadata/topics/topic_validation.h"
@@ -81,6 +82,9 @@ absl::StatusOr<v1::GetTopicResponse> Query(const QueryContext& context,
   v1::GetTopicResponse response;
   *response.mutable_topic() = ToTopicInfo(*topic);
   const NodeReports nodes = context.liveness == nullptr ? NodeReports() : context.liveness->Nodes();
+  if (topic->is_exclusive && after < 0) {
+    *response.mutable_placement() = DescribePlacement(context.image, nodes, *topic);
+  }
   auto next = topic->partitions.From(std::min(after, INT32_MAX - 1) + 1);
   for (; next != topic->partitions.end(); ++next) {
     v1::PartitionInfo info = ToPartitionInfo(next->index, next->partition);

@@ -1,0 +1,114 @@
+#include "server/metadata/claims/placement_view.h"
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "server/metadata/claims/leases.h"
+#include "server/metadata/claims/topic_settings.h"
+
+namespace kvorum {
+namespace {
+
+using PlacedNode = v1::TopicPlacement::Node;
+using PlacedNodes = std::map<BrokerEpoch, PlacedNode>;
+
+constexpr size_t kMaxPlacedNodes = 100;
+constexpr size_t kMaxHotPartitions = 10;
+
+PlacedNodes FindPlacedNodes(const MetadataImage& image, const Topic& topic) {
+  PlacedNodes nodes;
+  for (const auto& [epoch, lease] : image.claims().leases) {
+    if (const Broker* broker = Serves(*lease, topic) ? FindHolder(image, *lease) : nullptr) {
+      PlacedNode& node = nodes[epoch];
+      node.set_broker_id(broker->id.value());
+      node.set_name(NameOfNode(image, broker->id));
+      node.set_rack(broker->rack);
+      node.set_capacity(lease->capacity());
+    }
+  }
+  return nodes;
+}
+
+void SetUses(bool by_load, double default_capacity, PlacedNodes& nodes) {
+  const auto capacity = [default_capacity](const PlacedNode& node) {
+    return node.capacity() > 0 ? node.capacity() : default_capacity;
+  };
+  const auto amount = [by_load](const PlacedNode& node) {
+    return by_load ? node.load() : node.partition_count();
+  };
+  double total_amount = 0;
+  double total_capacity = 0;
+  for (const auto& [epoch, node] : nodes) {
+    total_amount += amount(node);
+    total_capacity += capacity(node);
+  }
+  for (auto& [epoch, node] : nodes) {
+    node.set_use(total_amount > 0 ? amount(node) / total_amount * total_capacity / capacity(node)
+                                  : 0);
+  }
+}
+
+void AddHottest(std::vector<std::pair<const Claim*, double>> loads, const PlacedNodes& nodes,
+                v1::TopicPlacement& placement) {
+  std::ranges::stable_sort(loads, std::greater<>(), [](const auto& load) { return load.second; });
+  loads.resize(std::min(loads.size(), kMaxHotPartitions));
+  for (const auto& [claim, load] : loads) {
+    v1::TopicPlacement::HotPartition& hot = *placement.add_hottest();
+    hot.set_partition_index(claim->partition);
+    hot.set_load(load);
+    hot.set_node_name(nodes.at(claim->lease).name());
+  }
+}
+
+void AddBusiest(const PlacedNodes& nodes, v1::TopicPlacement& placement) {
+  std::vector<const PlacedNode*> sorted;
+  for (const auto& [epoch, node] : nodes) {
+    sorted.push_back(&node);
+  }
+  std::ranges::stable_sort(sorted, std::greater<>(), &PlacedNode::use);
+  sorted.resize(std::min(sorted.size(), kMaxPlacedNodes));
+  for (const PlacedNode* node : sorted) {
+    *placement.add_nodes() = *node;
+  }
+  placement.set_node_count(static_cast<int32_t>(nodes.size()));
+}
+
+}  // namespace
+
+v1::TopicPlacement DescribePlacement(const MetadataImage& image, const NodeReports& reports,
+                                     const Topic& topic) {
+  PlacedNodes nodes = FindPlacedNodes(image, topic);
+  std::vector<std::pair<const Claim*, double>> loads;
+  for (int32_t index = 0; index < topic.partition_count(); ++index) {
+    const Claim* claim = image.claims().Find(*topic.name, index);
+    if (claim != nullptr && claim->topic_id == topic.id && nodes.contains(claim->lease)) {
+      PlacedNode& owner = nodes.at(claim->lease);
+      owner.set_partition_count(owner.partition_count() + 1);
+      if (const double load = reports.LoadOf(*claim).value_or(0); load > 0) {
+        owner.set_load(owner.load() + load);
+        loads.emplace_back(claim, load);
+      }
+    }
+    const std::optional<BrokerEpoch> standby = reports.standbys().Find({topic.id, index});
+    if (standby.has_value() && nodes.contains(*standby)) {
+      PlacedNode& node = nodes.at(*standby);
+      node.set_standby_count(node.standby_count() + 1);
+    }
+  }
+  const TopicSettings settings = TopicSettings::Of(image, topic);
+  SetUses(settings.levels_by_load && !loads.empty(), DefaultCapacity(image, topic), nodes);
+  v1::TopicPlacement placement;
+  placement.set_levels_by_load(settings.levels_by_load);
+  placement.set_has_standbys(settings.has_standbys);
+  AddBusiest(nodes, placement);
+  AddHottest(std::move(loads), nodes, placement);
+  for (v1::TopicPlacement::Move& move : reports.MovesOf(topic.id)) {
+    *placement.add_moves() = std::move(move);
+  }
+  return placement;
+}
+
+}  // namespace kvorum
