@@ -237,7 +237,7 @@ void ExclusiveTopics::ExpireLeases(Now now) {
       }
     }
     monitor_->NoteExpiry(image(), expired);
-    failures_->NoteExpiry(now.now, *lease);
+    failures_->NoteCrash(now.now, image(), *lease, /*is_witnessed=*/false);
     OnLeaseEnding(failures_->Find(*lease)->last_renewal, *lease);
     v1::MetadataRecord record;
     record.mutable_remove_lease()->set_broker_epoch(lease->value());

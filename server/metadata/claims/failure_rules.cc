@@ -54,6 +54,7 @@ void FailureRules::Adopt(TimePoint now, const MetadataImage& image, const v1::Le
   const BrokerEpoch epoch(lease.broker_epoch());
   NodeHistory& node = AddNode(now, image, lease);
   node.since = now - kMemory - node.lease;
+  node.is_adopted = true;
   for (const Claim* claim : image.claims().OfLease(epoch)) {
     node.opened[{claim->topic_id, claim->partition}] = node.since;
   }
@@ -84,11 +85,25 @@ std::optional<BrokerEpoch> FailureRules::Register(TimePoint now, const MetadataI
   return replaced;
 }
 
-void FailureRules::NoteExpiry(TimePoint now, BrokerEpoch lease) {
+void FailureRules::NoteCrash(TimePoint now, const MetadataImage& image, BrokerEpoch lease,
+                             bool is_witnessed) {
   ForgetOldCrashes(now);
   if (const NodeHistory& node = nodes_.at(lease); !node.is_replaced && !node.is_excused) {
     AddCrash(now, lease, node);
   }
+  for (Crash& crash : crashes_) {
+    crash.is_witnessed |= is_witnessed && crash.lease == lease;
+  }
+  for (const Claim* claim : image.claims().OfLease(lease)) {
+    if (image.topics().Find(claim->topic_id) != nullptr) {
+      orphaned_.insert({claim->topic_id, claim->partition});
+    }
+  }
+}
+
+bool FailureRules::MustAwaitExpiry(TimePoint now, BrokerEpoch lease) const {
+  const NodeHistory& node = nodes_.at(lease);
+  return now - node.lease < node.last_inheritance;
 }
 
 void FailureRules::Remove(BrokerEpoch lease) {
@@ -107,8 +122,10 @@ const NodeHistory* FailureRules::Find(BrokerEpoch lease) const {
 void FailureRules::ForgetTopic(const Uuid& topic_id) {
   const auto blames = KeysOfTopic(blames_, topic_id);
   blames_.erase(blames.first, blames.second);
-  const auto broken = KeysOfTopic(broken_, topic_id);
-  broken_.erase(broken.first, broken.second);
+  for (std::set<PartitionKey>* partitions : {&broken_, &orphaned_}) {
+    const auto [first, end] = KeysOfTopic(*partitions, topic_id);
+    partitions->erase(first, end);
+  }
   suspect_counts_.erase(topic_id);
   for (auto& [epoch, node] : nodes_) {
     const auto pending = KeysOfTopic(node.pending, topic_id);
@@ -128,6 +145,10 @@ FailureRules::Changes FailureRules::NoteRenewal(TimePoint now, BrokerEpoch lease
   Changes changes;
   node.last_renewal = now;
   node.pending = std::move(renewal.pending);
+  if (std::ranges::any_of(node.pending, [&](const auto& key) { return orphaned_.contains(key); })) {
+    node.last_inheritance = now;
+  }
+  node.pending.insert(renewal.pending_standbys.begin(), renewal.pending_standbys.end());
   UpdateOpened(now, renewal.open, node, changes);
   for (const PartitionKey& partition : renewal.declined) {
     node.has_failed = true;
@@ -162,6 +183,9 @@ void FailureRules::UpdateOpened(TimePoint now, const std::vector<PartitionKey>& 
     node.has_failed = false;
     changes.opened.push_back(partition);
     changes.affects_plan |= broken_.erase(partition) > 0;
+    if (orphaned_.erase(partition) > 0) {
+      node.last_inheritance = now;
+    }
   }
   while (known != node.opened.end()) {
     close_known();
@@ -279,7 +303,7 @@ bool FailureRules::Withdraw(BrokerId id, BrokerEpoch lease, std::string_view pri
     was_replaced = std::exchange(node->second.is_replaced, false);
   }
   const auto crash = std::ranges::find(crashes_, lease, &Crash::lease);
-  if (crash == crashes_.end() || !is_same(*crash)) {
+  if (crash == crashes_.end() || crash->is_witnessed || !is_same(*crash)) {
     return was_replaced;
   }
   for (const PartitionKey& partition : crash->blamed) {

@@ -23,8 +23,10 @@ struct NodeHistory {
   Duration lease{};
   TimePoint since{};
   TimePoint last_renewal{};
-  std::map<PartitionKey, TimePoint> opened;  // the partitions that it serves, and since when
-  std::set<PartitionKey> pending;            // those that it is preparing or opening
+  std::map<PartitionKey, TimePoint> opened;       // the partitions that it serves, and since when
+  std::set<PartitionKey> pending;                 // those that it is preparing or opening
+  TimePoint last_inheritance = TimePoint::min();  // when it got a partition of a crashed node
+  bool is_adopted = false;                        // its lease is older than this leadership
   bool is_replaced = false;  // its identity has registered again, so it has probably crashed
   bool is_excused = false;   // the lease will expire although the process runs
   bool is_stranger = false;  // it is on probation for the crashes of other identities
@@ -37,7 +39,7 @@ struct NodeHistory {
 };
 
 // Attributes crashes to nodes and partitions, and decides which nodes are on probation and which
-// partitions are suspects (metadata rules X9 to X11). Soft state of the leader. Owned by
+// partitions are suspects (metadata rules X9 to X11 and X15). Soft state of the leader. Owned by
 // ExclusiveTopics; loop thread only. Deterministic.
 class FailureRules {
  public:
@@ -51,6 +53,7 @@ class FailureRules {
     std::vector<PartitionKey> open;  // sorted
     std::set<PartitionKey> pending;
     std::vector<PartitionKey> declined;
+    std::vector<PartitionKey> pending_standbys;
   };
   struct Changes {
     std::vector<PartitionKey> opened;
@@ -66,8 +69,9 @@ class FailureRules {
                                       const v1::LeaseRecord& lease);
   Changes NoteRenewal(TimePoint now, BrokerEpoch lease, Renewal renewal);
   void SetProven(BrokerEpoch lease) { nodes_.at(lease).is_proven = true; }
-  // Counts a crash, unless the lease is excused or was already replaced.
-  void NoteExpiry(TimePoint now, BrokerEpoch lease);
+  // Counts a crash, unless the lease is excused or was already replaced. A witnessed crash cannot
+  // be withdrawn.
+  void NoteCrash(TimePoint now, const MetadataImage& image, BrokerEpoch lease, bool is_witnessed);
   void Remove(BrokerEpoch lease);
   // Withdraws the crash of a process that is still running. Returns true if there was one.
   bool Withdraw(BrokerId id, BrokerEpoch lease, std::string_view principal);
@@ -81,6 +85,9 @@ class FailureRules {
   const NodeHistory* Find(BrokerEpoch lease) const;
   // Returns the end of the node's probation, which is in the past if it has none.
   TimePoint ProbationEnd(const NodeHistory& node) const;
+  // Returns true if the node's lease must expire although its witness has reported a crash, because
+  // a poisonous partition could otherwise end one node after another without a pause.
+  bool MustAwaitExpiry(TimePoint now, BrokerEpoch lease) const;
 
   // --- partitions ---
   int CrashCount(const PartitionKey& partition) const;
@@ -108,6 +115,7 @@ class FailureRules {
     bool was_trial = false;
     bool has_returned = false;  // it does not count against new identities
     std::vector<PartitionKey> blamed;
+    bool is_witnessed = false;
   };
   // One crash that counts against a partition.
   struct Blame {
@@ -145,6 +153,7 @@ class FailureRules {
   std::map<PartitionKey, std::vector<Blame>> blames_;
   std::map<Uuid, size_t> suspect_counts_;  // of each topic, at its last crash
   std::set<PartitionKey> broken_;
+  std::set<PartitionKey> orphaned_;  // their owner has crashed, and no node has opened them since
   mutable std::optional<Probations> probations_;  // a cache
 };
 
