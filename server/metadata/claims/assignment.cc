@@ -1,6 +1,7 @@
 #include "server/metadata/claims/assignment.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "server/base/mutants.h"
@@ -23,6 +24,7 @@ OwnerPlanner::OwnerPlanner(const Topic& topic, const ActiveBrokers& active,
 
 Assignment OwnerPlanner::Plan() && {
   FindNodes();
+  FindWeights();
   std::vector<int32_t> orphans;
   std::vector<int32_t> suspects;
   for (const auto& [index, partition] : topic_.partitions) {
@@ -35,17 +37,24 @@ Assignment OwnerPlanner::Plan() && {
       (IsSuspect(index) ? suspects : orphans).push_back(index);
     }
   }
+  FindFairWeights(orphans);
   for (auto& [id, share] : shares_) {
     if (share.takes || share.is_reserve) {
       (share.takes ? takers_ : reserves_).insert(&share);
     }
   }
+  std::ranges::stable_sort(orphans, std::greater<>(),
+                           [this](int32_t index) { return weights_[index]; });
   for (const int32_t index : orphans) {
     PlaceOrphan(index);
   }
   PlanTrials(std::move(suspects));
   GiveFirstPartitions();
-  while (!hints_.delays_levelling && LevelOnce()) {
+  if (hints_.load.has_value()) {
+    LevelByLoad();
+  } else {
+    while (!hints_.delays_levelling && LevelOnce()) {
+    }
   }
   AddRecords();
   return std::move(result_);
@@ -63,7 +72,9 @@ void OwnerPlanner::FindNodes() {
     }
   }
   const bool may_assign = best != Rank::kUnavailable && !MustWaitForNodes();
+  const double default_capacity = DefaultCapacity(image_, topic_);
   for (auto& [id, share] : shares_) {
+    share.capacity = share.lease->capacity() > 0 ? share.lease->capacity() / default_capacity : 1;
     share.takes = may_assign && share.rank == best;
     share.is_reserve = may_assign && best == Rank::kWorking && share.rank == Rank::kOnProbation;
     share.is_leaving =
@@ -77,6 +88,7 @@ bool OwnerPlanner::IsDrained(BrokerId id) const {
 
 OwnerPlanner::Share OwnerPlanner::MakeShare(const Broker& broker, const v1::LeaseRecord& lease) {
   Share share{.id = broker.id, .lease = &lease, .report = hints_.reports.Find(broker.epoch)};
+  share.rack = broker.rack;
   share.history = hints_.failures == nullptr ? nullptr : hints_.failures->Find(broker.epoch);
   share.declined = hints_.declined.contains(broker.id) ? &hints_.declined.at(broker.id) : nullptr;
   if (!active_.Contains(broker.id) || lease.stopping() || share.is_replaced()) {
@@ -178,6 +190,7 @@ void OwnerPlanner::ChangeCount(Share& share, int32_t index, int32_t difference) 
   Shares& sorted = share.takes ? takers_ : reserves_;
   auto entry = sorted.extract(&share);
   share.count += difference;
+  share.weight += difference * weights_[index];
   share.broken_count += IsBroken(index) ? difference : 0;
   sorted.insert(std::move(entry));
 }
@@ -194,8 +207,8 @@ void OwnerPlanner::PlaceOrphan(int32_t index) {
     LeaveWithClaimant(index);
     return;
   }
-  const int64_t node_count = std::ssize(takers_) + std::ssize(reserves_);
-  const bool are_full = first->count * node_count >= 2 * int64_t{topic_.partition_count()};
+  const bool are_full = static_cast<double>(first->weight) * total_capacity_ >=
+                        2.0 * kMeanWeight * topic_.partition_count() * first->capacity;
   for (const bool admits_failing : {false, true}) {
     Share* chosen = smallest(takers_, admits_failing);
     Share* reserve = are_full ? smallest(reserves_, admits_failing) : nullptr;
@@ -219,31 +232,46 @@ void OwnerPlanner::LeaveWithClaimant(int32_t index) {
 
 // --- levelling ---
 
-// Moves one partition from the largest share to the smallest, if that evens out the topic, or else
-// the nodes' totals. A node that declines partitions takes none from a working one, and later only
-// one at a time.
-bool OwnerPlanner::LevelOnce() {
+// Returns the node with the most room, or null. A node that declines partitions takes none from a
+// working one, and later only one at a time.
+OwnerPlanner::Share* OwnerPlanner::FindReceiver() const {
   const auto smallest = std::ranges::find_if(takers_, [](const Share* share) {
     return share->declined == nullptr &&
            (!share->is_failing() || share->count + share->count_elsewhere == 0);
   });
-  const auto largest = std::find_if(takers_.rbegin(), takers_.rend(),
-                                    [](const Share* share) { return !share->movable.empty(); });
-  if (smallest == takers_.end() || largest == takers_.rend()) {
+  return smallest == takers_.end() ? nullptr : *smallest;
+}
+
+// Moves one partition from the largest share to the smallest, if that evens out the topic, or else
+// the nodes' totals. REQUIRES: all weights are equal.
+bool OwnerPlanner::LevelOnce() {
+  Share* to = FindReceiver();
+  if (to == nullptr) {
+    return false;
+  }
+  // A very small node keeps its only partition, because it would be given another one to try.
+  const auto largest = std::find_if(takers_.rbegin(), takers_.rend(), [to](const Share* share) {
+    return !share->movable.empty() && (share->count > 1 || to->count == 0);
+  });
+  if (largest == takers_.rend()) {
     return false;
   }
   Share& from = **largest;
-  Share& to = **smallest;
-  if (std::pair(from.count, from.count_elsewhere) <= std::pair(to.count + 1, to.count_elsewhere)) {
+  if (std::pair(from.excess(), from.count_elsewhere) <=
+      std::pair(to->excess() + kMeanWeight, to->count_elsewhere)) {
     return false;
   }
-  const int32_t index = TakeCheapest(from, to.id);
+  MoveToLevel(TakeCheapest(from, to->id), from, *to, MoveCost::kUnassigned);
+  return true;
+}
+
+void OwnerPlanner::MoveToLevel(int32_t index, Share& from, Share& to,
+                               std::optional<MoveCost> cost) {
   if (from.id == PlannedOwner(topic_.partitions.Find(index).value())) {
     causes_[index] = MoveCause::kLevelling;
   }
   ChangeCount(from, index, -1);
-  Add(index, to, MoveCost::kUnassigned);
-  return true;
+  Add(index, to, cost);
 }
 
 // Prefers to cancel a move in the opposite direction.

@@ -1,9 +1,12 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
+#include <utility>
 #include <vector>
 
+#include "server/metadata/claims/move_budget.h"
 #include "server/metadata/claims/node_reports.h"
 #include "server/metadata/claims/owner_move.h"
 #include "server/metadata/topics/partition_change.h"
@@ -14,6 +17,12 @@ class FailureRules;
 
 // The partitions of one topic that each broker has recently failed to open.
 using DeclinedPartitions = std::map<BrokerId, std::set<int32_t>>;
+
+// The inputs of levelling by load.
+struct LoadHints {
+  std::vector<double> rates;  // by partition, per second
+  MoveBudget budget;
+};
 
 // The leader's soft state that affects the assignment of one topic.
 struct AssignmentHints {
@@ -26,18 +35,22 @@ struct AssignmentHints {
   std::map<int32_t, BrokerId> chosen = {};  // the partitions that an operator has moved, and where
   std::set<BrokerId> recalled = {};  // these nodes keep their claims, because they have not crashed
   std::set<BrokerId> expired = {};   // the nodes whose leases have just expired
+  std::optional<LoadHints> load = std::nullopt;  // without it, all partitions weigh the same
 };
 
 struct Assignment {
   std::vector<v1::MetadataRecord> records;  // they fit into one batch
   std::vector<OwnerMove> moves;
   HeldBackPartitions held_back;
-  TimePoint valid_until = kNever;  // when a probation, a parking or the wait for nodes ends
-  bool awaits_openings = false;    // a node gets its first partition once another has two open
+  TimePoint valid_until = kNever;    // when a probation, a parking or the wait for nodes ends
+  bool awaits_openings = false;      // a node gets its first partition once another has two open
+  std::optional<MoveBudget> budget;  // what remains of the one in the hints
+  std::vector<int32_t> oversized;    // the partitions that weigh more than a node's share
+  std::vector<std::pair<int32_t, std::optional<BrokerEpoch>>> standby_changes;
 };
 
-// Returns the changes that spread an exclusive topic evenly over the nodes that serve it, with as
-// few moves as possible (metadata rules X3, X6, X7 and X9 to X12).
+// Returns the changes that spread an exclusive topic over the nodes that serve it, in proportion to
+// their capacities and with few moves (metadata rules X3, X6, X7, X9 to X14 and X16).
 Assignment AssignOwners(const Topic& topic, const ActiveBrokers& active,
                         const AssignmentHints& hints = {});
 

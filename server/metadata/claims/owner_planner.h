@@ -3,6 +3,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string_view>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -20,6 +21,10 @@ class OwnerPlanner {
   Assignment Plan() &&;
 
  private:
+  // Weights are integers, so that equal ones compare as equal.
+  using Weight = int64_t;
+  static constexpr Weight kMeanWeight = 1 << 20;
+
   // Only the nodes of the first rank that has any members get new partitions.
   enum class Rank : uint8_t {
     kWorking,
@@ -45,6 +50,10 @@ class OwnerPlanner {
     bool is_leaving = false;  // it must give its partitions up
     bool takes = false;       // it can get new partitions
     bool is_reserve = false;  // it gets those that the takers have no capacity for
+    std::string_view rack = {};
+    double capacity = 1;
+    Weight weight = 0;  // of its partitions
+    Weight fair_weight = 1;
     int32_t count = 0;
     int32_t count_elsewhere = 0;  // in other topics
     int32_t broken_count = 0;
@@ -57,14 +66,19 @@ class OwnerPlanner {
     bool HasDeclined(int32_t index) const {
       return declined != nullptr && declined->contains(index);
     }
+    BrokerEpoch epoch() const { return BrokerEpoch(lease->broker_epoch()); }
+    Weight excess() const { return weight - fair_weight; }
+    double Use(Weight added = 0) const {
+      return static_cast<double>(weight + added) / static_cast<double>(fair_weight);
+    }
     bool is_replaced() const { return history != nullptr && history->is_replaced; }
     bool is_failing() const { return history != nullptr && history->is_failing(); }
   };
 
   struct SmallerShare {
     bool operator()(const Share* a, const Share* b) const {
-      return std::tie(a->count, a->count_elsewhere, a->id) <
-             std::tie(b->count, b->count_elsewhere, b->id);
+      return std::tuple(a->excess(), a->count_elsewhere, a->id) <
+             std::tuple(b->excess(), b->count_elsewhere, b->id);
     }
   };
   using Shares = std::set<Share*, SmallerShare>;
@@ -82,7 +96,9 @@ class OwnerPlanner {
   void ChangeCount(Share& share, int32_t index, int32_t difference);
   void PlaceOrphan(int32_t index);
   void LeaveWithClaimant(int32_t index);
+  Share* FindReceiver() const;
   bool LevelOnce();
+  void MoveToLevel(int32_t index, Share& from, Share& to, std::optional<MoveCost> cost);
   int32_t TakeCheapest(Share& from, BrokerId to);
   MoveCause CauseOfLeaving(int32_t index, BrokerId from);
   PartitionTarget StateFor(BrokerId owner, int32_t index, const Partition& partition) const;
@@ -100,12 +116,28 @@ class OwnerPlanner {
   void GiveFirstPartitions();
   Share* FindGiver();
 
+  // --- weights and capacities: load_levelling.cc ---
+  void FindWeights();
+  void FindFairWeights(const std::vector<int32_t>& orphans);
+  double LevelWithoutOversized(std::vector<int32_t> partitions, std::vector<double> capacities);
+  void LevelByLoad();
+  std::optional<std::pair<MoveCost, int32_t>> FindBestMove(const Share& from,
+                                                           const Share& to) const;
+
+  // --- standby_planner.cc ---
+  class StandbyPlanner;
+  Share* FindStandby(int32_t index);
+  Share* FindHeir(int32_t index, const Partition& partition);
+  void PlanStandbys();
+
   const Topic& topic_;
   const ActiveBrokers& active_;
   const MetadataImage& image_;
   const AssignmentHints& hints_;
   const std::set<int32_t> parked_;  // by an operator
   std::vector<BrokerId> owners_;    // by partition
+  std::vector<Weight> weights_;     // by partition
+  double total_capacity_ = 0;       // of the takers and the reserves
   std::map<int32_t, MoveCause> causes_;
   std::map<BrokerId, Share> shares_;
   Shares takers_;

@@ -139,7 +139,9 @@ void OwnerPlanner::GiveFirstPartitions() {
   std::vector<Share*> idle;
   for (Share* share : takers_) {
     if (share->history != nullptr && share->history->opened.empty() && share->declined == nullptr &&
-        share->count == share->broken_count) {
+        share->count == share->broken_count &&
+        // Levelling by load can empty a node whose only partition was too heavy for it.
+        !(hints_.load.has_value() && share->history->is_proven && share->history->has_served)) {
       idle.push_back(share);
     }
   }
