@@ -25,6 +25,7 @@ OwnerPlanner::OwnerPlanner(const Topic& topic, const ActiveBrokers& active,
 Assignment OwnerPlanner::Plan() && {
   FindNodes();
   FindWeights();
+  const bool has_standbys = hints_.reports.standbys().HasAny(topic_.id);
   std::vector<int32_t> orphans;
   std::vector<int32_t> suspects;
   for (const auto& [index, partition] : topic_.partitions) {
@@ -33,6 +34,8 @@ Assignment OwnerPlanner::Plan() && {
     }
     if (parked_.contains(index)) {
       causes_[index] = MoveCause::kOperator;
+    } else if (Share* heir = has_standbys ? FindHeir(index, partition) : nullptr) {
+      Add(index, *heir, std::nullopt);
     } else if (!KeepInPlace(index, partition)) {
       (IsSuspect(index) ? suspects : orphans).push_back(index);
     }
@@ -56,6 +59,7 @@ Assignment OwnerPlanner::Plan() && {
     while (!hints_.delays_levelling && LevelOnce()) {
     }
   }
+  PlanStandbys();
   AddRecords();
   return std::move(result_);
 }
