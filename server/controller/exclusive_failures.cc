@@ -33,10 +33,12 @@ FailureRules::Renewal FactsOfRenewal(const MetadataImage& image, BrokerEpoch lea
     }
   }
   std::ranges::sort(renewal.open);
-  for (const v1::PartitionSet& set : response.incoming()) {
-    const Uuid& topic_id = image.topics().Find(set.topic())->id;
-    for (const int32_t index : set.partition_indexes()) {
-      renewal.pending.insert({topic_id, index});
+  for (const PartitionKey& key : ResolvePartitions(image, response.incoming())) {
+    renewal.pending.insert(key);
+  }
+  for (const PartitionKey& key : ResolvePartitions(image, response.standby())) {
+    if (!report.prepared_standbys.contains(key)) {
+      renewal.pending_standbys.push_back(key);
     }
   }
   return renewal;
@@ -81,7 +83,8 @@ bool ExclusiveTopics::NoteProgress(TimePoint now, const v1::LeaseRecord& lease,
   }
   for (const PartitionKey& partition : changes.opened) {
     monitor_->NoteOpened(partition);
-    if (memories_[partition.topic_id].awaits_openings) {
+    const TopicMemory& memory = memories_[partition.topic_id];
+    if (memory.awaits_openings || memory.has_standbys) {
       marked_.insert(partition.topic_id);
     }
   }
@@ -97,8 +100,8 @@ bool ExclusiveTopics::NoteProgress(TimePoint now, const v1::LeaseRecord& lease,
 void ExclusiveTopics::NoteRefusal(const v1::ClaimPartitionsRequest& request, const Caller* caller,
                                   const absl::Status& why) {
   const ErrorReason reason = GetErrorReason(why);
-  if (reason != ErrorReason::BROKER_ID_NOT_REGISTERED &&
-      reason != ErrorReason::STALE_BROKER_EPOCH) {
+  if (request.has_exited() || (reason != ErrorReason::BROKER_ID_NOT_REGISTERED &&
+                               reason != ErrorReason::STALE_BROKER_EPOCH)) {
     return;
   }
   const BrokerId id(request.broker_id());
@@ -135,7 +138,7 @@ void ExclusiveTopics::NoteReleases(const v1::AlterConfigsRequest& request,
   }
 }
 
-void ExclusiveTopics::NoteManualMoves(const std::vector<v1::MetadataRecord>& records) {
+void ExclusiveTopics::NoteManualMoves(Now now, const std::vector<v1::MetadataRecord>& records) {
   if (image().topics().exclusive.empty()) {
     return;
   }
@@ -155,7 +158,7 @@ void ExclusiveTopics::NoteManualMoves(const std::vector<v1::MetadataRecord>& rec
     }
   }
   for (const auto& [id, of_topic] : moves) {
-    monitor_->NoteMoves(image(), *image().topics().Find(id), of_topic);
+    monitor_->NoteMoves(now.wall_ms, image(), *image().topics().Find(id), of_topic);
     marked_.insert(id);
   }
 }

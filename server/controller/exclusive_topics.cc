@@ -9,15 +9,15 @@
 #include "server/metadata/claims/failure_rules.h"
 #include "server/metadata/claims/hand_over.h"
 #include "server/metadata/claims/leases.h"
+#include "server/metadata/claims/topic_settings.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/restored_image.h"
 
 namespace kvorum::controller {
 namespace {
 
-bool AffectsAssignment(std::string_view config) {
-  return config == kLevellingDelay || config == kParkedPartitions;
-}
+constexpr Duration kLoadLevellingInterval = std::chrono::seconds(10);
+constexpr Duration kLoadLearningTime = std::chrono::minutes(1);
 
 }  // namespace
 
@@ -38,6 +38,7 @@ void ExclusiveTopics::Start(TimePoint now) {
   reassignments_ = {};
   memories_.clear();
   delays_ = {};
+  loads_ = {};
   written_ends_.clear();
   reports_ = NodeReports();
   failures_ = std::make_unique<FailureRules>();
@@ -55,6 +56,11 @@ void ExclusiveTopics::Start(TimePoint now) {
       failures_->Excuse(id);
     }
     KVORUM_MUTANT(LeaseNotRestarted, expiries_.Set(id, now));
+  }
+  for (const auto& [id, nothing] : image().topics().exclusive) {
+    if (image().claims().FindAny(*image().topics().Find(id)->name) != nullptr) {
+      memories_[id].loads_known_at = now + kLoadLearningTime;
+    }
   }
   MarkAllTopics();
 }
@@ -85,8 +91,22 @@ void ExclusiveTopics::MarkAllTopics() {
   }
 }
 
+void ExclusiveTopics::NoteCall(TimePoint now, const v1::ClaimPartitionsRequest& request,
+                               std::vector<v1::MetadataRecord>& records) {
+  const BrokerEpoch epoch(request.broker_epoch());
+  if (!request.has_exited()) {
+    NoteDeclines(now, request);
+  } else if (!records.empty() && failures_->MustAwaitExpiry(now, epoch)) {
+    monitor_->NoteIgnoredExit(*failures_->Find(epoch));
+    records.clear();
+  } else if (!records.empty()) {
+    NoteCrash(now, *image().claims().FindLease(epoch), /*is_witnessed=*/true);
+  }
+}
+
 void ExclusiveTopics::NoteDeclines(TimePoint now, const v1::ClaimPartitionsRequest& request) {
   const BrokerId node(request.broker_id());
+  const BrokerEpoch epoch(request.broker_epoch());
   declined_.clear();
   const auto decline = [&](const PartitionKey& partition) {
     if (image().topics().Find(partition.topic_id) != nullptr) {
@@ -96,7 +116,7 @@ void ExclusiveTopics::NoteDeclines(TimePoint now, const v1::ClaimPartitionsReque
     marked_.insert(partition.topic_id);
   };
   for (const int64_t token : request.declined_tokens()) {
-    if (const Claim* claim = image().claims().Find(BrokerEpoch(request.broker_epoch()), token)) {
+    if (const Claim* claim = image().claims().Find(epoch, token)) {
       decline({claim->topic_id, claim->partition});
     }
   }
@@ -105,7 +125,8 @@ void ExclusiveTopics::NoteDeclines(TimePoint now, const v1::ClaimPartitionsReque
     for (const int32_t index : set.partition_indexes()) {
       if (topic != nullptr && topic->is_exclusive && index >= 0 &&
           index < topic->partition_count() &&
-          PlannedOwner(topic->partitions.Find(index).value()) == node) {
+          (PlannedOwner(topic->partitions.Find(index).value()) == node ||
+           reports_.standbys().Find({topic->id, index}) == epoch)) {
         decline({topic->id, index});
       }
     }
@@ -129,9 +150,9 @@ void ExclusiveTopics::BeforeAppend(TimePoint now, const std::vector<v1::Metadata
       marked_.insert(Uuid::FromBytes(record.topic().topic_id()).value());
     } else if (record.has_remove_topic()) {
       ForgetTopic(Uuid::FromBytes(record.remove_topic().topic_id()).value());
-    } else if (AffectsAssignment(record.config().name())) {
+    } else if (IsExclusiveTopicKey(record.config().name())) {
       MarkTopic(record.config().resource_name());
-    } else if (AffectsAssignment(record.remove_config().name())) {
+    } else if (IsExclusiveTopicKey(record.remove_config().name())) {
       MarkTopic(record.remove_config().resource_name());
     }
   }
@@ -145,7 +166,8 @@ void ExclusiveTopics::ForgetTopic(const Uuid& topic_id) {
   delays_.Forget(topic_id);
   reassignments_.Remove(topic_id);
   memories_.erase(topic_id);
-  reports_.SetHeldBack(topic_id, {});
+  loads_.ForgetTopic(topic_id);
+  reports_.ForgetTopic(topic_id);
   failures_->ForgetTopic(topic_id);
   monitor_->Forget(topic_id);
 }
@@ -154,7 +176,7 @@ void ExclusiveTopics::NoteRenewal(TimePoint now, const v1::ClaimPartitionsReques
                                   v1::ClaimPartitionsResponse& response, bool has_records) {
   const BrokerEpoch epoch(request.broker_epoch());
   const v1::LeaseRecord* lease = image().claims().FindLease(epoch);
-  if (lease == nullptr || lease->generation() != generation_) {
+  if (lease == nullptr || lease->generation() != generation_ || request.has_exited()) {
     return;
   }
   if (has_records || !written_ends_.contains(epoch)) {
@@ -162,7 +184,13 @@ void ExclusiveTopics::NoteRenewal(TimePoint now, const v1::ClaimPartitionsReques
   }
   // A node that leads a partition that it has just released may not be able to claim it again.
   const bool may_lead_in_vain = has_records && response.is_waiting();
-  const bool has_report_changed = reports_.Note(image(), request, response, {});
+  const bool is_first = reports_.Find(epoch) == nullptr;
+  const bool has_report_changed =
+      reports_.Note(image(), request, response, loads_.Note(image(), request));
+  if (is_first) {
+    AdoptStandbys(*lease);
+  }
+  ReportStandbys(now, *lease, response);
   if (NoteProgress(now, *lease, response) || has_report_changed || may_lead_in_vain) {
     MarkTopicsOf(*lease);
   }
@@ -229,20 +257,22 @@ void ExclusiveTopics::Update(Now now) {
 
 void ExclusiveTopics::ExpireLeases(Now now) {
   while (const std::optional<BrokerEpoch> lease = expiries_.FirstDue(now.now)) {
-    const v1::LeaseRecord& expired = *image().claims().FindLease(*lease);
-    for (const std::string& name : expired.topics()) {
-      if (const Topic* topic = image().topics().Find(name);
-          topic != nullptr && topic->is_exclusive) {
-        memories_[topic->id].expired.insert(BrokerId(expired.broker_id()));
-      }
-    }
-    monitor_->NoteExpiry(image(), expired);
-    failures_->NoteCrash(now.now, image(), *lease, /*is_witnessed=*/false);
+    NoteCrash(now.now, *image().claims().FindLease(*lease), /*is_witnessed=*/false);
     OnLeaseEnding(failures_->Find(*lease)->last_renewal, *lease);
     v1::MetadataRecord record;
     record.mutable_remove_lease()->set_broker_epoch(lease->value());
     plan_.AppendBatch(now, {record});
   }
+}
+
+void ExclusiveTopics::NoteCrash(TimePoint now, const v1::LeaseRecord& lease, bool is_witnessed) {
+  for (const std::string& name : lease.topics()) {
+    if (const Topic* topic = image().topics().Find(name); topic != nullptr && topic->is_exclusive) {
+      memories_[topic->id].expired.insert(BrokerId(lease.broker_id()));
+    }
+  }
+  monitor_->NoteCrash(image(), lease, is_witnessed);
+  failures_->NoteCrash(now, image(), BrokerEpoch(lease.broker_epoch()), is_witnessed);
 }
 
 void ExclusiveTopics::OnLeaseEnding(TimePoint last_service, BrokerEpoch epoch) {
@@ -256,6 +286,12 @@ void ExclusiveTopics::OnLeaseEnding(TimePoint last_service, BrokerEpoch epoch) {
   late_.Remove(epoch);
   written_ends_.erase(epoch);
   reports_.Forget(epoch);
+  loads_.ForgetLease(epoch);
+  for (auto& [topic_id, memory] : memories_) {
+    if (memory.budget.has_value()) {
+      memory.budget->ForgetNode(epoch);
+    }
+  }
   departed_.insert(node);
   MarkTopicsOf(lease);
   // A stopping node can lead partitions of topics that its lease no longer names.
@@ -293,19 +329,40 @@ void ExclusiveTopics::AssignMarkedTopics(Now now) {
   next_assignment_ = now.now + (marked_.empty() ? examined / 1'000 : 0) * kPausePerThousand;
 }
 
-void ExclusiveTopics::Assign(Now now, const Topic& topic) {
+AssignmentHints ExclusiveTopics::TakeHints(TimePoint now, const Topic& topic) {
+  const TopicSettings settings = TopicSettings::Of(image(), topic);
   TopicMemory& memory = memories_[topic.id];
-  Assignment assignment =
-      AssignOwners(topic, {.image = image()},
-                   {.declined = declines_.Of(topic.id),
-                    .reports = reports_,
-                    .delays_levelling = delays_.MustWait(now.now, image(), topic),
-                    .awaits_more_nodes = LevellingDelayOf(image(), topic) > Duration::zero(),
-                    .failures = AppliesFailureRules() ? failures_.get() : nullptr,
-                    .now = now.now,
-                    .chosen = memory.chosen,
-                    .recalled = std::exchange(memory.recalled, {}),
-                    .expired = std::exchange(memory.expired, {})});
+  memory.has_standbys = settings.has_standbys;
+  if (!settings.has_standbys) {
+    reports_.standbys().ForgetTopic(topic.id);
+  }
+  AssignmentHints hints{.declined = declines_.Of(topic.id),
+                        .reports = reports_,
+                        .delays_levelling = delays_.MustWait(now, image(), topic),
+                        .awaits_more_nodes = settings.levelling_delay > Duration::zero(),
+                        .failures = AppliesFailureRules() ? failures_.get() : nullptr,
+                        .now = now,
+                        .chosen = memory.chosen,
+                        .recalled = std::exchange(memory.recalled, {}),
+                        .expired = std::exchange(memory.expired, {})};
+  if (settings.levels_by_load) {
+    hints.delays_levelling |= now < memory.loads_known_at;
+    hints.load = {loads_.RatesOf(topic), std::move(memory.budget).value_or(MoveBudget(now))};
+    hints.load->budget.Refill(now, settings.moves_per_hour);
+  }
+  return hints;
+}
+
+void ExclusiveTopics::Assign(Now now, const Topic& topic) {
+  Assignment assignment = AssignOwners(topic, {.image = image()}, TakeHints(now.now, topic));
+  TopicMemory& memory = memories_[topic.id];
+  memory.budget = std::move(assignment.budget);
+  if (memory.budget.has_value()) {
+    assignment.valid_until = std::min(assignment.valid_until, now.now + kLoadLevellingInterval);
+  }
+  for (const auto& [index, standby] : assignment.standby_changes) {
+    reports_.standbys().Set({topic.id, index}, standby);
+  }
   last_assignment_ = now.now;
   memory.awaits_openings = assignment.awaits_openings;
   for (const OwnerMove& move : assignment.moves) {
@@ -313,6 +370,7 @@ void ExclusiveTopics::Assign(Now now, const Topic& topic) {
   }
   reassignments_.Set(topic.id, assignment.valid_until);
   monitor_->Watch(now.now, image(), topic);
+  monitor_->NotePlan(now.now, topic, memory.has_standbys, std::move(assignment.oversized));
   monitor_->NoteParkings(now.now, topic, assignment.held_back);
   reports_.SetHeldBack(topic.id, std::move(assignment.held_back));
   std::vector<v1::MetadataRecord>& records = assignment.records;
@@ -321,7 +379,7 @@ void ExclusiveTopics::Assign(Now now, const Topic& topic) {
   }
   if (!assignment.moves.empty()) {
     records.emplace_back().mutable_write_reason()->set_reason(
-        monitor_->NoteMoves(image(), topic, assignment.moves));
+        monitor_->NoteMoves(now.wall_ms, image(), topic, assignment.moves));
   }
   // The nodes' totals change, which their other topics may have to even out.
   for (const auto& [epoch, lease] : image().claims().leases) {

@@ -3,6 +3,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "server/controller/deadlines.h"
 #include "server/controller/decline_backoffs.h"
 #include "server/controller/levelling_delays.h"
+#include "server/controller/partition_loads.h"
 #include "server/controller/plan.h"
 #include "server/metadata/acls/caller.h"
 
@@ -36,12 +38,14 @@ class ExclusiveTopics {
   void Start(TimePoint now);
 
   // These take an accepted command and its records, before the records are appended.
-  void NoteDeclines(TimePoint now, const v1::ClaimPartitionsRequest& request);
+  // NoteCall clears the records of a witness's report that is to have no effect.
+  void NoteCall(TimePoint now, const v1::ClaimPartitionsRequest& request,
+                std::vector<v1::MetadataRecord>& records);
   void BeforeAppend(TimePoint now, const std::vector<v1::MetadataRecord>& records);
-  void NoteManualMoves(const std::vector<v1::MetadataRecord>& records);
+  void NoteManualMoves(Now now, const std::vector<v1::MetadataRecord>& records);
   // These follow the records of an accepted command.
   void AfterAppend(TimePoint now);
-  // Renews the lease, and adds the node's readiness to `response`.
+  // Renews the lease, and adds the node's readiness and standbys to `response`.
   void NoteRenewal(TimePoint now, const v1::ClaimPartitionsRequest& request,
                    v1::ClaimPartitionsResponse& response, bool has_records);
   // Clears the suspects that are subtracted from the config parked.partitions.
@@ -67,6 +71,9 @@ class ExclusiveTopics {
     std::set<BrokerId> recalled;
     std::set<BrokerId> expired;
     bool awaits_openings = false;
+    bool has_standbys = false;
+    std::optional<MoveBudget> budget;
+    TimePoint loads_known_at{};  // a new leader does not level by load before this time
   };
 
   const MetadataImage& image() const { return *plan_.latest(); }
@@ -82,9 +89,12 @@ class ExclusiveTopics {
   void MarkTopicsOf(const v1::LeaseRecord& lease);
   void MarkAllTopics();
   void ExpireLeases(Now now);
+  void NoteDeclines(TimePoint now, const v1::ClaimPartitionsRequest& request);
+  void NoteCrash(TimePoint now, const v1::LeaseRecord& lease, bool is_witnessed);
   void OnLeaseEnding(TimePoint last_service, BrokerEpoch epoch);
   void ForgetTopic(const Uuid& topic_id);
   void AssignMarkedTopics(Now now);
+  AssignmentHints TakeHints(TimePoint now, const Topic& topic);
   void Assign(Now now, const Topic& topic);
   void UnregisterDepartedNodes(Now now);
 
@@ -93,6 +103,10 @@ class ExclusiveTopics {
   bool NoteProgress(TimePoint now, const v1::LeaseRecord& lease,
                     v1::ClaimPartitionsResponse& response);
   void MarkTopicsOfLateNodes(TimePoint now);
+
+  void AdoptStandbys(const v1::LeaseRecord& lease);
+  void ReportStandbys(TimePoint now, const v1::LeaseRecord& lease,
+                      v1::ClaimPartitionsResponse& response);
 
   Plan& plan_;
   DeclineBackoffs& declines_;
@@ -113,6 +127,7 @@ class ExclusiveTopics {
   std::map<BrokerEpoch, Offset> written_ends_;
   std::set<BrokerId> departed_;  // the nodes whose lease may have ended
   LevellingDelays delays_;
+  PartitionLoads loads_;
   TimePoint last_assignment_ = TimePoint::min();
   TimePoint next_assignment_{};
   Uuid last_assigned_;

@@ -4,18 +4,12 @@
 #include <utility>
 
 #include "server/metadata/claims/leases.h"
-#include "server/metadata/configs/config_keys.h"
+#include "server/metadata/claims/topic_settings.h"
 
 namespace kvorum::controller {
 
-Duration LevellingDelayOf(const MetadataImage& image, const Topic& topic) {
-  const std::string* config =
-      image.configs().Find({v1::CONFIG_RESOURCE_TYPE_TOPIC, *topic.name, kLevellingDelay});
-  return std::chrono::milliseconds(config == nullptr ? 0 : std::stoi(*config));
-}
-
 bool LevellingDelays::MustWait(TimePoint now, const MetadataImage& image, const Topic& topic) {
-  const Duration delay = LevellingDelayOf(image, topic);
+  const Duration delay = TopicSettings::Of(image, topic).levelling_delay;
   if (delay == Duration::zero()) {
     Forget(topic.id);
     return false;

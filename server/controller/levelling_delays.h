@@ -9,9 +9,6 @@
 
 namespace kvorum::controller {
 
-// Returns the topic's config levelling.delay.ms.
-Duration LevellingDelayOf(const MetadataImage& image, const Topic& topic);
-
 // Delays the levelling of exclusive topics while their nodes change, as the config
 // levelling.delay.ms asks. Soft state of the leader. Owned by ExclusiveTopics; loop thread only.
 class LevellingDelays {

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <string_view>
 #include <tuple>
@@ -56,7 +57,8 @@ void AddToNames(std::string name, google::protobuf::RepeatedPtrField<std::string
 
 bool HasServiceProblem(const ServiceStatus& service) {
   return service.unserved_count() > 0 || service.has_parked_by_operator() ||
-         !service.probation_nodes().empty() || !service.wildcard_nodes().empty();
+         !service.probation_nodes().empty() || !service.wildcard_nodes().empty() ||
+         service.has_oversized() || service.has_without_standby();
 }
 
 }  // namespace
@@ -98,16 +100,40 @@ void ServiceMonitor::NoteRegistration(TimePoint now, const NodeHistory& node,
   }
 }
 
-void ServiceMonitor::NoteExpiry(const MetadataImage& image, const v1::LeaseRecord& lease) {
+void ServiceMonitor::NoteCrash(const MetadataImage& image, const v1::LeaseRecord& lease,
+                               bool is_witnessed) {
   const NodeHistory& node = *failures_.Find(BrokerEpoch(lease.broker_epoch()));
-  log_(fmt::format("the lease of node {} has expired while it served {} partitions", node.name,
-                   node.opened.size()));
+  const std::string event =
+      is_witnessed ? fmt::format("a witness reports that node {} has exited", node.name)
+                   : fmt::format("the lease of node {} has expired", node.name);
+  log_(fmt::format("{} while it served {} partitions", event, node.opened.size()));
   for (const std::string& name : lease.topics()) {
     const Topic* topic = image.topics().Find(name);
     if (topic != nullptr && topics_.contains(topic->id) && !node.is_excused) {
       ++topics_.at(topic->id).crash_count;
     }
   }
+}
+
+void ServiceMonitor::NoteIgnoredExit(const NodeHistory& node) {
+  log_(
+      fmt::format("node {} has exited soon after it took over from a crashed node, so its "
+                  "partitions wait for the end of its lease",
+                  node.name));
+}
+
+void ServiceMonitor::NotePreparedStandby(TimePoint now, const PartitionKey& partition) {
+  const auto state = topics_.find(partition.topic_id);
+  if (state != topics_.end() && !state->second.last_standby.empty()) {
+    state->second.last_standby[partition.index] = now;
+  }
+}
+
+void ServiceMonitor::NotePlan(TimePoint now, const Topic& topic, bool has_standbys,
+                              std::vector<int32_t> oversized) {
+  TopicState& state = topics_.at(topic.id);
+  state.oversized = std::move(oversized);
+  state.last_standby.resize(has_standbys ? static_cast<size_t>(topic.partition_count()) : 0, now);
 }
 
 void ServiceMonitor::NoteParkings(TimePoint now, const Topic& topic,
@@ -124,10 +150,28 @@ void ServiceMonitor::NoteParkings(TimePoint now, const Topic& topic,
   }
 }
 
-std::string ServiceMonitor::NoteMoves(const MetadataImage& image, const Topic& topic,
-                                      const std::vector<OwnerMove>& moves) {
+void ServiceMonitor::RememberMoves(int64_t wall_ms, const MetadataImage& image, const Topic& topic,
+                                   const std::vector<OwnerMove>& moves) {
+  constexpr size_t kMaxRecentMoves = 20;
+  RecentMoves recent(std::min(moves.size(), kMaxRecentMoves));
+  for (size_t i = 0; i < recent.size(); ++i) {
+    const OwnerMove& move = moves[i];
+    recent[i].set_time_ms(wall_ms);
+    recent[i].set_partition_index(move.index);
+    recent[i].set_from_name(move.from == kNoOwner ? "" : NameOfNode(image, move.from));
+    recent[i].set_to_name(move.to == kNoOwner ? "" : NameOfNode(image, move.to));
+    recent[i].set_cause(std::string(kMoveCauseNames.at(static_cast<size_t>(move.cause))));
+  }
+  std::ranges::move(reports_.MovesOf(topic.id), std::back_inserter(recent));
+  recent.resize(std::min(recent.size(), kMaxRecentMoves));
+  reports_.SetMoves(topic.id, std::move(recent));
+}
+
+std::string ServiceMonitor::NoteMoves(int64_t wall_ms, const MetadataImage& image,
+                                      const Topic& topic, const std::vector<OwnerMove>& moves) {
   constexpr size_t kMaxServiceLines = 20;
   constexpr std::string_view kEllipsis = "; and others";
+  RememberMoves(wall_ms, image, topic, moves);
   std::map<std::tuple<MoveCause, BrokerId, BrokerId>, std::vector<int32_t>> groups;
   const auto state = topics_.find(topic.id);
   for (const OwnerMove& move : moves) {
@@ -236,6 +280,23 @@ void ServiceMonitor::DescribePartitions(TimePoint now, const MetadataImage& imag
   }
 }
 
+void ServiceMonitor::DescribePlan(TimePoint now, const MetadataImage& image, const Topic& topic,
+                                  ServiceStatus& service) const {
+  constexpr Duration kTimeToPrepare = std::chrono::minutes(5);
+  const TopicState& state = topics_.at(topic.id);
+  for (const int32_t index : state.oversized) {
+    AddToPartitions(index, *service.mutable_oversized());
+  }
+  for (int32_t index = 0; index < std::ssize(state.last_standby); ++index) {
+    // A partition without an owner is reported as such.
+    if (now - state.last_standby[index] >= kTimeToPrepare &&
+        !reports_.HasPreparedStandby({topic.id, index}) &&
+        image.claims().Find(*topic.name, index) != nullptr) {
+      AddToPartitions(index, *service.mutable_without_standby());
+    }
+  }
+}
+
 void ServiceMonitor::Describe(TimePoint now, const MetadataImage& image,
                               v1::DataPlaneStatus& status) const {
   constexpr int kMaxServices = 1'000;
@@ -249,6 +310,7 @@ void ServiceMonitor::Describe(TimePoint now, const MetadataImage& image,
     }
     ServiceStatus& service = descriptions[id].service;
     DescribePartitions(now, image, *topic, descriptions[id], status);
+    DescribePlan(now, image, *topic, service);
     status.set_unassigned_partition_count(status.unassigned_partition_count() +
                                           topic->count(PartitionTrait::kLeaderless));
     status.set_service_unserved_count(status.service_unserved_count() + service.unserved_count());

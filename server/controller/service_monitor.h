@@ -21,8 +21,7 @@ class ServiceMonitor {
  public:
   using Log = std::function<void(const std::string& line)>;
 
-  ServiceMonitor(const FailureRules& failures, const NodeReports& reports, Duration max_lease,
-                 Log log)
+  ServiceMonitor(const FailureRules& failures, NodeReports& reports, Duration max_lease, Log log)
       : failures_(failures), reports_(reports), max_lease_(max_lease), log_(std::move(log)) {}
 
   // Begins to watch a topic, unless it is already watched.
@@ -32,11 +31,16 @@ class ServiceMonitor {
   void NoteOpened(const PartitionKey& partition);
   void NoteClosed(TimePoint last_service, const PartitionKey& partition);
   void NoteRegistration(TimePoint now, const NodeHistory& node, bool replaces_another);
-  void NoteExpiry(const MetadataImage& image, const v1::LeaseRecord& lease);
+  void NoteCrash(const MetadataImage& image, const v1::LeaseRecord& lease, bool is_witnessed);
+  void NoteIgnoredExit(const NodeHistory& node);
+  void NotePreparedStandby(TimePoint now, const PartitionKey& partition);
+  // REQUIRES: the topic is watched.
+  void NotePlan(TimePoint now, const Topic& topic, bool has_standbys,
+                std::vector<int32_t> oversized);
   // Logs the partitions of `held_back` that the reports do not show as parked yet.
   void NoteParkings(TimePoint now, const Topic& topic, const HeldBackPartitions& held_back);
   // Returns a summary of the moves for the history.
-  std::string NoteMoves(const MetadataImage& image, const Topic& topic,
+  std::string NoteMoves(int64_t wall_ms, const MetadataImage& image, const Topic& topic,
                         const std::vector<OwnerMove>& moves);
 
   // Adds the exclusive topics and their problems to `status`.
@@ -47,6 +51,8 @@ class ServiceMonitor {
     std::map<int32_t, TimePoint> unserved;  // since its last service
     int64_t crash_count = 0;
     std::array<int64_t, kMoveCauseCount> move_counts{};
+    std::vector<int32_t> oversized;
+    std::vector<TimePoint> last_standby;  // by partition; empty if the topic has no standbys
   };
   // The result for one topic, while Describe builds it.
   struct Description {
@@ -54,13 +60,17 @@ class ServiceMonitor {
     Duration shortest_lease = Duration::max();
   };
 
+  void RememberMoves(int64_t wall_ms, const MetadataImage& image, const Topic& topic,
+                     const std::vector<OwnerMove>& moves);
+  void DescribePlan(TimePoint now, const MetadataImage& image, const Topic& topic,
+                    v1::DataPlaneStatus::Service& service) const;
   std::map<Uuid, Description> DescribeNodes(TimePoint now, const MetadataImage& image,
                                             v1::DataPlaneStatus& status) const;
   void DescribePartitions(TimePoint now, const MetadataImage& image, const Topic& topic,
                           Description& description, v1::DataPlaneStatus& status) const;
 
   const FailureRules& failures_;
-  const NodeReports& reports_;
+  NodeReports& reports_;
   const Duration max_lease_;
   const Log log_;
   std::map<Uuid, TopicState> topics_;

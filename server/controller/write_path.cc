@@ -217,7 +217,7 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
   }
   KVORUM_ASSIGN_OR_RETURN(CommandResult<Response> result, std::move(decision));
   if constexpr (std::is_same_v<Request, v1::ClaimPartitionsRequest>) {
-    exclusive_.NoteDeclines(now.now, request);
+    exclusive_.NoteCall(now.now, request, result.records);
   }
   const bool has_records = !result.records.empty();
   if (has_records && !request.options().validate_only()) {
@@ -236,7 +236,7 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
     exclusive_.BeforeAppend(now.now, result.records);
     if constexpr (std::is_same_v<Request, v1::AlterPartitionReassignmentsRequest> ||
                   std::is_same_v<Request, v1::CommitRequest>) {
-      exclusive_.NoteManualMoves(result.records);
+      exclusive_.NoteManualMoves(now, result.records);
     }
     plan_.AppendRecords(now, std::move(result.records), result.is_atomic);
     exclusive_.AfterAppend(now.now);
