@@ -9,11 +9,12 @@
 #include <utility>
 #include <vector>
 
-#include "client/common/health/data_plane_health.h"
 #include "client/common/text/utf8.h"
 #include "server/admin/list_page.h"
+#include "server/admin/placement_json.h"
 #include "server/admin/url_query.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/claims/placement_view.h"
 #include "server/observability/shown_broker_state.h"
 
 namespace kvorum {
@@ -116,15 +117,6 @@ JsonObject PartitionJson(const Topic& topic, const PartitionList::Entry& entry) 
       .Bool("underReplicated", HasTrait(topic, partition, PartitionTrait::kUnderReplicated));
 }
 
-void AddOwner(const v1::PartitionOwner& owner, JsonObject& json) {
-  json.Number("ownerId", owner.broker_id())
-      .String("ownerName", owner.name())
-      .String("ownerState", health::OwnerStateText(owner.state()))
-      .String("token", owner.token() == 0 ? "" : std::to_string(owner.token()))
-      .Number("grantedMs", owner.granted_ms())
-      .String("nextOwnerName", owner.next_name());
-}
-
 // Offers the partitions of `topic` from index `first`. Returns false if the page ended.
 bool OfferPartitions(const Topic& topic, int32_t first, TraitFilter filter,
                      const std::string& cursor_prefix, ListPage& page,
@@ -214,13 +206,18 @@ Inventory::Result Inventory::DescribeTopic(std::string_view query) const {
   }
   ListPage page(limits_);
   OfferPartitions(*topic, first, filter, "", page, [this](const Topic& of, const auto& entry) {
-    JsonObject json = PartitionJson(of, entry);
+    JsonObject row = PartitionJson(of, entry);
     if (of.is_exclusive) {
-      AddOwner(nodes_.DescribeOwner(image_, of, entry.index), json);
+      AddOwner(nodes_.DescribeOwner(image_, of, entry.index), row);
     }
-    return json;
+    return row;
   });
-  return page.ToJson("partitions", TopicJson(*topic));
+  JsonObject json = TopicJson(*topic);
+  if (topic->is_exclusive) {
+    AddPlacement(DescribePlacement(image_, nodes_, *topic), access_ == InventoryAccess::kFull,
+                 json);
+  }
+  return page.ToJson("partitions", std::move(json));
 }
 
 Inventory::Result Inventory::ListReassignments(std::string_view query) const {

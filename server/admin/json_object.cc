@@ -13,6 +13,8 @@ JsonObject& JsonObject::Add(std::string_view key, nlohmann::ordered_json value) 
 
 JsonObject& JsonObject::Number(std::string_view key, int64_t value) { return Add(key, value); }
 
+JsonObject& JsonObject::Real(std::string_view key, double value) { return Add(key, value); }
+
 JsonObject& JsonObject::Bool(std::string_view key, bool value) { return Add(key, value); }
 
 JsonObject& JsonObject::String(std::string_view key, std::string_view value) {

@@ -12,6 +12,7 @@ namespace kvorum {
 class JsonObject {
  public:
   JsonObject& Number(std::string_view key, int64_t value);
+  JsonObject& Real(std::string_view key, double value);
   JsonObject& Bool(std::string_view key, bool value);
   // Bytes that are not valid UTF-8 are replaced with '?'.
   JsonObject& String(std::string_view key, std::string_view value);

@@ -1,13 +1,10 @@
 // Renders the load of each broker and the progress of balancing.
-import {badge, el, section, summary, table} from './dom.js';
+import {badge, bar, el, section, summary, table} from './dom.js';
 import {NONE, bytes, count, digits, duration, number} from './format.js';
 import {brokerLink} from './route.js';
 
 const STATES = {STATE_IDLE: ['', 'idle'], STATE_RUNNING: ['', 'running'], STATE_PAUSED: ['warn', 'paused'],
                 STATE_BLOCKED: ['bad', 'blocked']};
-
-const bar = (value, max, text) =>
-  [el('meter', {value: String(value), max: String(Math.max(max, 1)), class: 'wide', 'aria-hidden': 'true'}), ' ', text];
 
 export function loadSection(overview) {
   const brokers = [...overview.brokers || []].sort((a, b) => number(a.brokerId) - number(b.brokerId));

@@ -48,6 +48,8 @@ export const summary = (...children) => el('p', {class: 'summary'}, children);
 export const note = (text) => text && el('small', {}, text);
 export const styled = (style, ...children) => el('span', {class: style}, children);
 export const badge = (style, text) => styled(`badge ${style}`, text);
+export const bar = (value, max, text) =>
+  [el('meter', {value: String(value), max: String(Math.max(max, 1)), class: 'wide', 'aria-hidden': 'true'}), ' ', text];
 export const separated = (items, separator) => items.filter(Boolean).map((item, i) => [i > 0 && separator, item]);
 
 // Returns a list of [label, value] pairs, without those whose value is missing.

@@ -1,6 +1,7 @@
 // Renders topics, their partitions and reassignments.
 import {badge, el, facts, note, section, separated, styled, summary, table} from './dom.js';
 import {NONE, ago, count, digits, number} from './format.js';
+import {placementSections, rate} from './placement.js';
 import {brokerLink, emptyText, href, link, pager, topicLink} from './route.js';
 
 const MAX_UNHEALTHY = 10;  // rows on the overview, if the topic list can show the rest
@@ -69,6 +70,13 @@ const OWNER_COLUMNS = [
   ['Last move', 'number', ({grantedMs}) => (grantedMs ? ago(Math.max(0, Date.now() - grantedMs)) : NONE)],
 ];
 
+const LOAD_COLUMN = ['Load', 'number', ({load}) => (load === undefined ? NONE : rate(load))];
+const STANDBY_COLUMN = ['Standby', 'name', ({standbyName, isStandbyPrepared}) =>
+  [standbyName || NONE, note(standbyName && !isStandbyPrepared && 'Preparing')]];
+
+const ownerColumns = ({hottest, hasStandbys}) =>
+  [...OWNER_COLUMNS, hottest.length > 0 && LOAD_COLUMN, hasStandbys && STANDBY_COLUMN].filter(Boolean);
+
 export function topicSections(topic, route) {
   return [
     section('topic', `Topic ${topic.name}`, facts([
@@ -79,9 +87,10 @@ export function topicSections(topic, route) {
       ['Status', !topic.exclusive && topicStatus(topic)],
       ['Topic ID', topic.topicId],
     ])),
+    topic.exclusive && placementSections(topic),
     section('partitions', 'Partitions', filters(route), table([
       ['Partition', '', (partition) => partition.partitionIndex],
-      ...(topic.exclusive ? OWNER_COLUMNS : REPLICA_COLUMNS),
+      ...(topic.exclusive ? ownerColumns(topic) : REPLICA_COLUMNS),
     ], topic.partitions) || summary(emptyText(topic.next, 'No partitions match.')), pager(route, topic.next)),
   ];
 }
