@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""One node of the cache in deploy_bench.py. Usage: cache_node.py VARIANT ADDRESS ENDPOINTS FOLDER
+"""One node of the cache in deploy_bench.py. Usage: cache_node.py VARIANT ADDRESS ENDPOINTS FOLDER WITNESS RACK
 
 A datagram lists shards, one in each byte. The node increments the counters of those that it serves, and returns their
-values. It prints "ready", and "loading" for each load that it starts. A line on its input stops it.
+values. It prints "ready", and "loading" for each load that it starts. The input line "grow MIB" makes it touch that
+much memory and print "grown". Any other line stops it. WITNESS and RACK can be empty.
 """
 import hashlib
 import json
@@ -61,7 +62,7 @@ def rendezvous(shard: int, members: list[str]) -> str:
     return max(members, key=lambda member: hashlib.sha256(f"{shard} {member}".encode()).digest())
 
 
-def main(variant: str, address: str, endpoints: str, folder: str) -> None:
+def main(variant: str, address: str, endpoints: str, folder: str, witness: str, rack: str) -> None:
     cache = Cache(address, Path(folder), loads_late=variant != "prepared")
     if variant == "etcd":
         member = EtcdNode(address, endpoints.split(",")[0], LEASE_S, SHARDS, rendezvous, cache.open, cache.close)
@@ -69,14 +70,18 @@ def main(variant: str, address: str, endpoints: str, folder: str) -> None:
         return member.run()
     with kvorum.Client(endpoints) as client:
         node = kvorum.Node(client, address=address, topics=["shards"], concurrency=1 if variant == "defaults" else 16,
-                           on_prepare=None if cache.loads_late else cache.load,
+                           witness=witness, rack=rack, on_prepare=None if cache.loads_late else cache.load,
                            on_gained=lambda grant: cache.open(grant.partition),
                            on_lost=lambda grant: cache.close(grant.partition))
         cache.owns = lambda shard: node.owns("shards", shard)
         with node:
             wait_for(lambda: node.is_ready)
             os.write(1, b"ready\n")
-            input()
+            ballast = []
+            while (line := input()).startswith("grow "):
+                for _ in range(int(line.split()[1])):
+                    ballast.append(b"x" * (1 << 20))
+                os.write(1, b"grown\n")
 
 
 if __name__ == "__main__":

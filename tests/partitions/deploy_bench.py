@@ -8,10 +8,13 @@ and a checkpoint 50 ms. The client updates every shard each 10 ms, through a rou
     unprepared   the same without on_prepare
     defaults     concurrency 1, no on_prepare and no delay
     etcd         one key for each shard, rendezvous hashing, and concurrency 16
+
+--witness and --standby apply to all variants except etcd. The large process has touched 2 GiB of memory.
 """
 import argparse
 import collections
 import contextlib
+import dataclasses
 import http.client
 import json
 import socket
@@ -19,16 +22,24 @@ import statistics
 import threading
 import time
 from pathlib import Path
-from typing import Callable
+from typing import Any, Callable
 
 import kvorum
-from cache_node import SHARDS
+from cache_node import LEASE_S, SHARDS
 from etcd_node import Etcd, start_etcd
-from fleet import HERE, Fleet
+from fleet import HERE, Fleet, start_witness
 from harness import Process, Quorum, wait_for
 
 VARIANTS = ("prepared", "unprepared", "defaults", "etcd")
+LARGE_PROCESS_MIB = 2048
 Route = Callable[[int], str | None]
+
+
+@dataclasses.dataclass(frozen=True)
+class Features:
+    witness: bool = False
+    standby: bool = False
+    rack_count: int = 0  # the pods alternate between these racks
 
 
 class Traffic:
@@ -86,19 +97,29 @@ def route_by_etcd(box: Quorum) -> Route:
 
 
 class Deployment:
-    def __init__(self, box: Quorum, variant: str) -> None:
-        self.box, self.variant = box, variant
+    def __init__(self, box: Quorum, variant: str, features: Features) -> None:
+        self.box, self.variant, self.features = box, variant, Features() if variant == "etcd" else features
         self.traffic = Traffic(box, route_by_etcd(box) if variant == "etcd" else route_by_kvorum(box))
         self.pods: list[Process] = []
+        self.addresses: dict[Process, str] = {}
         self.start(4)
         if variant != "etcd":
             delay_ms = 0 if variant == "defaults" else 30_000
-            Fleet(box).create_shards(SHARDS, f"--config=levelling.delay.ms={delay_ms}")
+            Fleet(box).create_shards(SHARDS, f"--config=levelling.delay.ms={delay_ms}",
+                                     *(["--config=standby=true"] if features.standby else []))
         self.settle()
 
     def start(self, count: int) -> None:
-        self.pods += [self.box.spawn(HERE / "cache_node.py", self.variant, self.box.free_address(), self.box.endpoints,
-                                     self.box.folder) for _ in range(count)]
+        box, features = self.box, self.features
+        for _ in range(count):
+            address = box.free_address()
+            witness = box.folder / f"witness-{address}" if features.witness else None
+            if witness:
+                start_witness(box, witness)
+            rack = f"rack-{len(self.pods) % features.rack_count}" if features.rack_count else ""
+            self.pods.append(box.spawn(HERE / "cache_node.py", self.variant, address, box.endpoints, box.folder,
+                                       witness or "", rack))
+            self.addresses[self.pods[-1]] = address
         for pod in self.pods:
             pod.expect("^ready")
 
@@ -113,6 +134,12 @@ class Deployment:
         start, traffic = time.monotonic(), self.traffic
         wait_for(lambda: len(set(traffic.owners)) == len(self.pods)
                  and min(traffic.served_at) > max(start, traffic.last_move) + 3, self.pods[-1], timeout=300)
+        if self.features.standby:
+            wait_for(lambda: all(each["owner"]["is_standby_prepared"] for each in self.partitions()),
+                     "prepared standbys", timeout=300, interval=1)
+
+    def partitions(self) -> list[dict[str, Any]]:
+        return list(self.box.ctl("topic", "get", "shards")["partitions"])
 
     def scale(self) -> None:
         self.start(2)
@@ -125,18 +152,33 @@ class Deployment:
             self.stop(1)
 
     def kill(self) -> None:
+        if self.features.witness:
+            time.sleep(LEASE_S)  # the controller ignores a witness for this long after a node's last takeover
+        self.traffic.longest_gap_s = 0
         self.pods.pop().kill()
+
+    def kill_large(self) -> None:
+        if self.variant != "etcd":  # its node takes no commands, and its gap is the lease at any size
+            print("grow", LARGE_PROCESS_MIB, file=self.pods[-1].popen.stdin, flush=True)
+            self.pods[-1].expect("^grown")
+            self.settle()
+        self.kill()
 
     def loads(self) -> int:
         return sum(len(process.find("^loading")) for _, process in self.box.processes)
 
     def measure(self, event: Callable[["Deployment"], None]) -> tuple[float, int]:
         """Returns the longest gap in milliseconds, and the number of loads."""
-        self.traffic.longest_gap_s, loads = 0, self.loads()
+        self.traffic.longest_gap_s, self.traffic.lost_updates, loads = 0, 0, self.loads()
         event(self)
         self.settle()
-        assert event is Deployment.kill or not self.traffic.lost_updates, "a planned move has lost updates"
+        is_crash = event in (Deployment.kill, Deployment.kill_large)
+        assert is_crash or not self.traffic.lost_updates, "a planned move has lost updates"
         return 1000 * self.traffic.longest_gap_s, self.loads() - loads
+
+
+EVENTS = {"scale": ("4 to 6 nodes and back", Deployment.scale), "roll": ("rolling deploy", Deployment.roll),
+          "kill": ("kill", Deployment.kill), "kill-large": ("kill of a large process", Deployment.kill_large)}
 
 
 def main() -> None:
@@ -144,13 +186,15 @@ def main() -> None:
     parser.add_argument("bin_dir", type=Path)
     parser.add_argument("--variants", nargs="+", choices=VARIANTS, default=VARIANTS)
     parser.add_argument("--runs", type=int, default=3)
+    parser.add_argument("--events", nargs="+", choices=EVENTS, default=["scale", "roll", "kill"])
+    parser.add_argument("--witness", action="store_true", help="start a witness beside each node")
+    parser.add_argument("--standby", action="store_true", help="give each shard a standby")
     args = parser.parse_args()
-    events = {"4 to 6 nodes and back": Deployment.scale, "rolling deploy": Deployment.roll, "kill": Deployment.kill}
     results = collections.defaultdict(list)
     for variant in list(args.variants) * args.runs:
         with contextlib.closing(Quorum(args.bin_dir)) as box:
-            deployment = Deployment(box, variant)
-            for name, event in events.items():
+            deployment = Deployment(box, variant, Features(args.witness, args.standby))
+            for name, event in (EVENTS[each] for each in args.events):
                 results[variant, name].append(deployment.measure(event))
     print("| Variant | Event | Longest gap, median | Worst | Loads, median |\n|---|---|---|---|---|")
     for (variant, name), runs in results.items():
