@@ -46,5 +46,13 @@ foreach(path ${releases})
     set_tests_properties(released_python_${commit} PROPERTIES LABELS integration TIMEOUT 600
                          ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}/client/python)
   endif()
+  if(EXISTS ${release}/consumer.go)
+    add_test(NAME released_go_${commit}
+             COMMAND ${PROJECT_SOURCE_DIR}/tests/go/with_go.sh ${CMAKE_CURRENT_SOURCE_DIR}/consumer_kept.py
+                     ${bin} ${release} go run -race ${release}/consumer.go)
+    # With -race, Go reuses the packages that the fixture has compiled.
+    set_tests_properties(released_go_${commit} PROPERTIES FIXTURES_REQUIRED go LABELS integration TIMEOUT 600
+                         SKIP_RETURN_CODE 77)
+  endif()
 endforeach()
 kvorum_extended_tests()
