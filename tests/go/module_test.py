@@ -6,7 +6,7 @@ import shutil
 import sys
 from pathlib import Path
 
-from harness import TOP, Quorum, run, try_run, wait_for
+from harness import TOP, Quorum, run
 
 with Quorum(Path(sys.argv[1]), size=1) as quorum:
     clone, program = quorum.folder / "clone", quorum.folder / "program"
@@ -19,10 +19,14 @@ with Quorum(Path(sys.argv[1]), size=1) as quorum:
     install = re.search(r"```sh\n(git config .*?)```", manual, re.DOTALL)[1]
     run("sh", "-ec", f"go mod init example.test/counter\n{install}go build -race", cwd=program, env=environment)
 
-    address = quorum.free_address()
-    node = quorum.spawn(program / "counter", "-endpoints", quorum.endpoints, "-address", address)
-    quorum.ctl("topic", "create", "shards", "--exclusive", "--partitions=4")
-    wait_for(lambda: try_run("curl", "--silent", "--noproxy", "*", f"{address}/key").stdout == "2\n", node)
+    counter, socket = [program / "counter", "-endpoints", quorum.endpoints], quorum.folder / "witness.sock"
+    quorum.spawn(Path(sys.argv[1], "kvorumctl"), "--endpoints", quorum.endpoints, "node", "witness",
+                 socket).expect("listening")
+    node = quorum.spawn(*counter, "-address", quorum.free_address(), "-capacity=2", "-witness", socket)
+    quorum.ctl("topic", "create", "shards", "--exclusive", "--partitions=4", "--config=levelling.by.load=true",
+               "--config=standby=true")
+    assert [run(*counter, "-add=key") for _ in range(2)] == ["1\n", "2\n"], node
+    assert not node.find("witness"), node
     node.popen.terminate()
     assert node.wait() == 0, node
     assert not quorum.ctl("broker", "list")["brokers"]

@@ -1,9 +1,9 @@
-// Example is a sharded service that counts the requests for each key of the topic "shards".
-// The counts are in memory, so they start again when a shard moves.
+// Example is a sharded gRPC service that counts the calls for each key, in memory until the shard moves.
 //
-//	kvorumctl topic create shards --exclusive --partitions 12
-//	go run ./example -address localhost:8001
-//	curl localhost:8001/some-key
+//	kvorumctl topic create shards --exclusive --partitions 12 --config levelling.by.load=true --config standby=true
+//	kvorumctl node witness /tmp/witness.sock &
+//	go run ./example -address localhost:8001 -capacity 2 -witness /tmp/witness.sock &
+//	go run ./example -add some-key
 package main
 
 import (
@@ -12,84 +12,76 @@ import (
 	"fmt"
 	"log"
 	"net"
-	"net/http"
 	"os"
 	"os/signal"
-	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	kvorum "kvorum.invalid/kvorum.git/client/go"
 )
 
-type counts struct {
-	sync.Mutex
-	byKey    map[string]int
-	isClosed bool
+type counter struct{ UnimplementedCounterServer }
+
+func (counter) Add(ctx context.Context, key *wrapperspb.StringValue) (*wrapperspb.Int64Value, error) {
+	count, _ := kvorum.ShardFromContext(ctx).State().(*sync.Map).LoadOrStore(key.Value, &atomic.Int64{})
+	return wrapperspb.Int64(count.(*atomic.Int64).Add(1)), nil
 }
 
-// add returns the key's new count, or false if the shard is closed.
-func (c *counts) add(key string) (int, bool) {
-	c.Lock()
-	defer c.Unlock()
-	if c.isClosed {
-		return 0, false
-	}
-	c.byKey[key]++
-	return c.byKey[key], true
+func keyOf(request any) (string, bool) {
+	key, hasKey := request.(*wrapperspb.StringValue)
+	return key.GetValue(), hasKey
 }
 
-// close waits for the request in progress, and makes later ones fail.
-func (c *counts) close() {
-	c.Lock()
-	defer c.Unlock()
-	c.isClosed = true
+func serve(client *kvorum.Client, config kvorum.NodeConfig) error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	node := must(client.NewNode(config))
+	server := grpc.NewServer(grpc.UnaryInterceptor(node.UnaryInterceptor("shards", keyOf)))
+	RegisterCounterServer(server, counter{})
+	go server.Serve(must(net.Listen("tcp", config.Address)))
+	defer server.GracefulStop()
+	return node.Serve(ctx, func(_ context.Context, shard *kvorum.Shard) error {
+		counts := &sync.Map{} // a real service loads the shard here, which a standby does in advance
+		return shard.Serve(counts)
+	})
+}
+
+func add(client *kvorum.Client, key string) int64 {
+	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	defer cancel()
+	router := must(client.NewRouter(ctx, "shards"))
+	conn := must(router.NewConn(grpc.WithUnaryInterceptor(router.UnaryInterceptor(keyOf)),
+		grpc.WithTransportCredentials(insecure.NewCredentials())))
+	defer conn.Close()
+	return must(NewCounterClient(conn).Add(ctx, wrapperspb.String(key))).Value
 }
 
 func main() {
-	endpoints := flag.String("endpoints", "localhost:7400", "the controllers")
-	address := flag.String("address", "localhost:8001", "this node's host:port")
+	config := kvorum.NodeConfig{Topics: []string{"shards"}}
+	flag.StringVar(&config.Address, "address", "localhost:8001", "listen on this host:port")
+	flag.Float64Var(&config.Capacity, "capacity", 0, "state this size, relative to the other nodes")
+	flag.StringVar(&config.Witness, "witness", "", "connect to the witness at this socket")
+	endpoints := flag.String("endpoints", "localhost:7400", "connect to these controllers")
+	key := flag.String("add", "", "call the service with this key, instead of serving")
 	flag.Parse()
-	if err := run(*endpoints, *address); err != nil {
+	client := must(kvorum.New(kvorum.Config{Endpoints: *endpoints}))
+	defer client.Close()
+	if *key != "" {
+		fmt.Println(add(client, *key))
+	} else if err := serve(client, config); err != nil {
 		log.Fatal(err)
 	}
 }
 
-func run(endpoints, address string) error {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	client, err := kvorum.New(kvorum.Config{Endpoints: endpoints})
+func must[T any](value T, err error) T {
 	if err != nil {
-		return err
+		log.Fatal(err)
 	}
-	defer client.Close()
-	node, err := client.NewNode(kvorum.NodeConfig{Address: address, Topics: []string{"shards"}})
-	if err != nil {
-		return err
-	}
-	listener, err := net.Listen("tcp", address)
-	if err != nil {
-		return err
-	}
-	http.HandleFunc("/readyz", func(w http.ResponseWriter, _ *http.Request) {
-		if !node.Proven() {
-			http.Error(w, "not ready", http.StatusServiceUnavailable)
-		}
-	})
-	http.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		key := strings.TrimPrefix(r.URL.Path, "/")
-		if shard := node.ShardFor("shards", key); shard != nil {
-			if count, isOpen := shard.State().(*counts).add(key); isOpen {
-				fmt.Fprintln(w, count)
-				return
-			}
-		}
-		http.Error(w, "this node does not serve the key", http.StatusMisdirectedRequest)
-	})
-	go http.Serve(listener, nil)
-	return node.Serve(ctx, func(_ context.Context, shard *kvorum.Shard) error {
-		state := &counts{byKey: map[string]int{}}
-		defer state.close() // the next owner starts when the handler returns
-		return shard.Serve(state)
-	})
+	return value
 }
