@@ -1,5 +1,5 @@
 # Runs client/examples/sharded_service.py on the release kvorum in the namespace kvorum. docs/operations/kubernetes.md
-# creates its topic, ACLs and secret.
+# creates its topic, ACLs and secret. The sidecar needs Kubernetes 1.29 or later.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -25,16 +25,48 @@ spec:
         runAsUser: 7400
         fsGroup: 7400
         seccompProfile: {type: RuntimeDefault}
+      # The witness ends the node's lease as soon as its process has exited. It has its own container, because running
+      # out of memory can kill a whole one. As a sidecar, it starts before the service and stops after it.
+      initContainers:
+        - name: witness
+          image: kvorum
+          imagePullPolicy: IfNotPresent
+          restartPolicy: Always
+          command: [kvorumctl, node, witness, /run/kvorum/witness.sock]
+          # It needs the node's own certificate, because no other principal may end the lease.
+          env:
+            - {name: KVORUM_ENDPOINTS, value: "kvorum-0.kvorum:7400,kvorum-1.kvorum:7400,kvorum-2.kvorum:7400"}
+            - {name: KVORUM_TLS_DIRECTORY, value: /etc/visits-tls}
+          startupProbe:
+            exec: {command: [test, -S, /run/kvorum/witness.sock]}
+            periodSeconds: 1
+            timeoutSeconds: 5
+            failureThreshold: 60
+          # A CPU limit would delay its report.
+          resources:
+            requests: {cpu: 10m, memory: 32Mi}
+            limits: {memory: 128Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: tls, mountPath: /etc/visits-tls, readOnly: true}
+            - {name: witness, mountPath: /run/kvorum}
       containers:
         - name: visits
           image: visits
           imagePullPolicy: IfNotPresent
           # The program must add the brackets if this is an IPv6 address.
-          args: ["$(POD_IP):8080"]
+          args: ["$(POD_IP):8080", "--witness=/run/kvorum/witness.sock", "--capacity=$(MILLICORES)"]
           env:
             - name: POD_IP
               valueFrom:
                 fieldRef: {fieldPath: status.podIP}
+            # A pod with twice the CPU request gets twice the share.
+            - name: MILLICORES
+              valueFrom:
+                resourceFieldRef: {resource: requests.cpu, divisor: 1m}
             - {name: KVORUM_ENDPOINTS, value: "kvorum-0.kvorum:7400,kvorum-1.kvorum:7400,kvorum-2.kvorum:7400"}
             - {name: KVORUM_TLS_DIRECTORY, value: /etc/visits-tls}
           ports:
@@ -49,13 +81,17 @@ spec:
               exec: {command: [sleep, "5"]}
           resources:
             requests: {cpu: 50m, memory: 96Mi}
+            limits: {memory: 256Mi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: tls, mountPath: /etc/visits-tls, readOnly: true}
+            - {name: witness, mountPath: /run/kvorum}
       volumes:
+        - name: witness
+          emptyDir: {}
         - name: tls
           secret: {secretName: visits-tls, defaultMode: 0440}
 ---
