@@ -104,5 +104,6 @@ class Cluster:
 
     def print_diagnostics(self) -> None:
         for namespace in NAMESPACES:
-            for words in ("get pods,pvc", "logs --selector=app.kubernetes.io/name --prefix --tail=60 --ignore-errors"):
+            for words in ("get pods,pvc", "get events --field-selector=type=Warning",
+                          "logs --selector=app.kubernetes.io/name --all-containers --prefix --tail=60 --ignore-errors"):
                 print(try_run(*self.command, f"--namespace={namespace}", *words.split()).stdout, flush=True)

@@ -21,7 +21,10 @@ for host in sys.argv[1:]:
 
 
 def start_service(cluster: Cluster) -> Traffic:
-    cluster.follow(MANUAL["Run the example service"])
+    cluster.follow(MANUAL["Run the example service"][:1])
+    # The scenarios expect equal numbers of shards, and no move that they have not caused.
+    cluster.ctl("config", "set", "--topic=shards", "levelling.by.load=false")
+    cluster.follow(MANUAL["Run the example service"][1:])
     traffic = Traffic(cluster, has_service=True)
     traffic.await_even_shares(2)
     return traffic

@@ -8,6 +8,7 @@ import traceback
 from pathlib import Path
 
 import bad_releases
+import crashes
 import disasters
 import layer
 import manifests
@@ -17,8 +18,8 @@ from cluster import KUSTOMIZE, LAYER, MANUAL, Cluster
 from harness import say
 
 SCENARIOS = {scenario.__name__: scenario for scenario in (
-    routine.rollouts, routine.service, bad_releases.bad_releases, routine.securing, routine.membership,
-    disasters.disasters, manifests.adoption, manifests.kustomize, manifests.kafka, layer.layer,
+    routine.rollouts, routine.service, bad_releases.bad_releases, crashes.crashes, routine.securing,
+    routine.membership, disasters.disasters, manifests.adoption, manifests.kustomize, manifests.kafka, layer.layer,
     layer.layer_with_provider, layer.layer_loses_two_claims)}
 
 
