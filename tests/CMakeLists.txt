@@ -40,6 +40,12 @@ function(kvorum_test name)
   endif()
 endfunction()
 
+# kvorum_script_test(name script [arguments...]): runs a script of the calling folder with the directory of the programs.
+function(kvorum_script_test name script)
+  add_test(NAME ${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${ARGN})
+  set_tests_properties(${name} PROPERTIES LABELS integration TIMEOUT 1200)
+endfunction()
+
 # kvorum_long_tests(names...): starts these tests early, so that the run does not end with one of them alone.
 function(kvorum_long_tests)
   set_tests_properties(${ARGN} PROPERTIES COST 100)
@@ -62,7 +68,7 @@ function(kvorum_extended_tests)
   set_property(TEST ${ARGN} APPEND PROPERTY LABELS extended)
 endfunction()
 
-set(TEST_FOLDERS support unit protocol scenario sim storage integration locks brokers contract store partitions isolation kafka trouble page released deploy bench fuzz shell tools)
+set(TEST_FOLDERS support unit protocol scenario sim storage integration locks brokers contract store partitions proxies manual isolation kafka trouble page released deploy bench fuzz shell tools)
 if(NOT KVORUM_SANITIZE AND NOT KVORUM_MUTANTS)
   list(APPEND TEST_FOLDERS schema java go)  # they test no C++
 endif()
@@ -70,7 +76,7 @@ if(KVORUM_FUZZ)
   set(TEST_FOLDERS fuzz)
 endif()
 if(KVORUM_MUTANTS)
-  list(REMOVE_ITEM TEST_FOLDERS go integration locks brokers contract store partitions isolation kafka trouble page released bench shell)  # there is no daemon
+  list(REMOVE_ITEM TEST_FOLDERS go integration locks brokers contract store partitions proxies manual isolation kafka trouble page released bench shell)  # there is no daemon
 endif()
 foreach(folder ${TEST_FOLDERS})
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
@@ -80,7 +86,7 @@ endforeach()
 
 # The programs that each group of tests needs.
 if(TARGET integration_test)
-  set(extended_only birth_test kvorum_sim kafka_codec_tool failover_time_test torture_test)
+  set(extended_only birth_test kvorum_sim sim_placement_test kafka_codec_tool failover_time_test torture_test)
   get_target_property(core tested MANUALLY_ADDED_DEPENDENCIES)
   list(REMOVE_ITEM core ${extended_only})
   add_custom_target(core_tests)

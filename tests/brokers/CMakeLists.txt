@@ -28,7 +28,7 @@ brokers_test(broker_node_test node_broker_test.sh ${CMAKE_CURRENT_BINARY_DIR}/no
 brokers_test(broker_go_test go_broker_test.sh ${CMAKE_CURRENT_BINARY_DIR}/go)
 brokers_test(cpp_scenarios_test compiled_scenarios_test.py scenario_steps)
 brokers_test(pages_test pages_test.py)
-foreach(subject client metadata lock scripted package lifecycle scenarios callbacks setup)
+foreach(subject client metadata scripted package lifecycle scenarios callbacks setup)
   brokers_test(python_${subject}_test python_${subject}_test.py)
 endforeach()
 if(NOT KVORUM_SANITIZE)  # it tests no C++

@@ -10,7 +10,7 @@ cd "$(dirname "$0")/../.."
 
 commands=('deploy/quickstart.sh --kafka --once')
 case "${1:-}" in
-    "") commands+=('tests/partitions/readme_test.py' 'tests/run.sh') ;;
+    "") commands+=('tests/manual/readme_test.py' 'tests/run.sh') ;;
     quickstart) ;;
     *)
         echo "usage: $0 [quickstart]" >&2

@@ -1,0 +1,1 @@
+../brokers/from_clone.py
