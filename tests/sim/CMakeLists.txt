@@ -17,6 +17,11 @@ kvorum_test(sim_service_failures_test LABEL sim DEPS kvorum_controller
                     ${PROJECT_SOURCE_DIR}/client/cpp/src/partition_table.cc)
 target_include_directories(sim_service_failures_test PRIVATE ${PROJECT_SOURCE_DIR}/client/cpp/include)
 
+kvorum_binary(sim_placement_test SOURCES placement/placement_test.cc placement/placement_world.cc
+              DEPS kvorum_controller GTest::gtest_main)
+add_dependencies(tested sim_placement_test)
+kvorum_background_test(sim_placement sim $<TARGET_FILE:sim_placement_test> --gtest_filter=PlacementTest.*)
+
 # With a sanitizer or without optimization, a run takes many times as long, so the tests use fewer seeds.
 if(KVORUM_SANITIZE OR CMAKE_BUILD_TYPE STREQUAL "Debug")
   set(few_seeds TRUE)
@@ -56,6 +61,7 @@ if(few_seeds)
 else()
   kvorum_sim_seeds(sim_kafka sim 300 --base 1 --kafka --require-marks)
   kvorum_sim_seeds(sim_more_kafka slow 300 --base ${daily_base} --kafka)
+  kvorum_background_test(sim_large_placement slow $<TARGET_FILE:sim_placement_test> --gtest_filter=Large*)
   # These searches fail unless they are deep enough to commit and to truncate.
   kvorum_background_test(sim_exhaustive_deep slow ${exhaustive} --max-states 180000 --must-commit)
   kvorum_background_test(sim_exhaustive_diverged_deep slow ${exhaustive} --diverged --max-states 180000
