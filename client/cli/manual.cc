@@ -29,6 +29,8 @@ kvorumctl topic grow orders --partitions 12
 kvorumctl topic add-partitions orders --num 3
 # Give each partition three replicas, and wait for the copies
 kvorumctl topic set-replicas orders 3 --wait finished
+# Find the node that serves a key
+kvorumctl topic owner carts customer-17
 
 # Write a key
 kvorumctl entry put config/mode fast --namespace app
@@ -187,6 +189,9 @@ kvorumctl partition release carts 7
 # Move it to the node with this name
 kvorumctl partition move carts 7 --to carts-7d9f-x2k4q
 
+# Report the crash of a node whose option 'witness' names this socket
+kvorumctl node witness /run/kvorum/witness.sock --tls-directory certs/carts
+
 # Show the configs that are set for a topic
 kvorumctl config get --topic orders
 # Keep a topic's records for seven days
@@ -322,7 +327,7 @@ const Manual& KvorumctlManual() {
       .groups = {{"Cluster commands",
                   {"status", "cluster", "quorum", "backup", "snapshot", "feature", "kafka"}},
                  {"Broker and topic commands",
-                  {"topic", "partition", "broker", "balance", "config", "quota", "policy",
+                  {"topic", "partition", "broker", "node", "balance", "config", "quota", "policy",
                    "producer-id"}},
                  {"Key-value and coordination commands",
                   {"entry", "lock", "elect", "session", "commit", "watch"}},

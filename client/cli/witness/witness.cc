@@ -1,0 +1,152 @@
+// Implements `node witness`.
+
+#include <google/protobuf/util/time_util.h>
+
+#include <condition_variable>
+#include <future>
+#include <limits>
+#include <list>
+#include <mutex>
+
+#include "client/cli/cli.h"
+#include "client/cli/json.h"
+#include "client/cli/stop_signals.h"
+#include "client/cli/witness/witness_socket.h"
+
+namespace kvorum::client::cli {
+namespace {
+
+using std::chrono::milliseconds;
+
+struct WitnessArgs {
+  std::string socket;
+  bool allows_group = false;
+};
+
+// Reports exits to the controllers, each from its own thread. Owned by RunWitness; Print and Warn
+// are thread-safe.
+class ExitReporter {
+ public:
+  explicit ExitReporter(const CommandContext& context) : context_(context) {
+    tasks_.push_back(std::async(std::launch::async, &ExitReporter::StayConnected, this));
+  }
+  // Waits only for the calls that have begun.
+  ~ExitReporter() {
+    const std::scoped_lock lock(mutex_);
+    is_stopping_ = true;
+    stopping_.notify_all();
+  }
+
+  void Report(const WitnessedLease& node) {
+    tasks_.remove_if([](const std::future<void>& task) {
+      return task.wait_for(milliseconds(0)) == std::future_status::ready;
+    });
+    tasks_.push_back(std::async(std::launch::async, &ExitReporter::SendReport, this, node));
+  }
+
+  void Print(const std::string& event) {
+    const std::scoped_lock lock(output_mutex_);
+    context_.out << (context_.json() ? JsonLine({{"event", event}}) : PlainText(event) + "\n")
+                 << std::flush;
+  }
+
+  void Warn(const std::string& warning) {
+    const std::scoped_lock lock(output_mutex_);
+    context_.err << Format("warning: {}\n", warning) << std::flush;
+  }
+
+ private:
+  // The limits let a report pass a frozen controller, and a stop end soon.
+  static CallOptions ShortCall() {
+    return {.timeout = milliseconds(2'500), .attempt_timeout = milliseconds(1'000)};
+  }
+
+  // Returns false if the witness is stopping.
+  bool Pause(milliseconds time) {
+    std::unique_lock lock(mutex_);
+    return !stopping_.wait_for(lock, time, [this] { return is_stopping_; });
+  }
+
+  // Follows the leader, so that a report needs no handshake. These calls need no permission.
+  void StayConnected() {
+    bool was_reached = true;
+    do {
+      const auto cluster = context_.client->DescribeCluster({}, ShortCall());
+      if (cluster.ok() && cluster->header().leader_id() != cluster->header().node_id()) {
+        context_.client->DescribeQuorumOfLeader(ShortCall());
+      }
+      if (std::exchange(was_reached, cluster.ok()) && !cluster.ok()) {
+        Warn("cannot reach a controller: " + ToText(cluster.error()));
+      }
+    } while (Pause(std::chrono::seconds(3)));
+  }
+
+  void SendReport(const WitnessedLease& node) {
+    v1::ClaimPartitionsRequest request;
+    request.set_broker_id(node.id);
+    request.set_broker_epoch(node.epoch);
+    *request.mutable_lease() =
+        google::protobuf::util::TimeUtil::MillisecondsToDuration(node.lease.count());
+    request.set_highest_token(std::numeric_limits<int64_t>::max());
+    request.set_has_exited(true);
+    const std::string name = fmt::format("node {} with epoch {}", node.id, node.epoch);
+    const auto lease_end = std::chrono::steady_clock::now() + node.lease;
+    for (Backoff backoff(milliseconds(20), milliseconds(1'000), RandomSeed());;) {
+      const auto response = context_.client->ClaimPartitions(request, ShortCall());
+      if (response.ok()) {
+        return Print("reported the exit of " + name);
+      }
+      const CallError& error = response.error();
+      if (error.reason == v1::BROKER_ID_NOT_REGISTERED || error.reason == v1::STALE_BROKER_EPOCH) {
+        return Print(name + " has exited, and its registration had already ended");
+      }
+      if (!Pause(backoff.Next()) || std::chrono::steady_clock::now() >= lease_end) {
+        return Warn(fmt::format("cannot report the exit of {}: {}", name, ToText(error)));
+      }
+    }
+  }
+
+  const CommandContext& context_;
+  std::mutex output_mutex_;
+  std::mutex mutex_;
+  std::condition_variable stopping_;
+  bool is_stopping_ = false;            // guarded by mutex_
+  std::list<std::future<void>> tasks_;  // their destructors wait for them
+};
+
+ExitCode RunWitness(const CommandContext& context, const WitnessArgs& args) {
+  const StopSignals stop;
+  std::optional<ExitReporter> reporter;
+  WitnessSocket socket([&reporter](const std::string& warning) { reporter.value().Warn(warning); });
+  if (const std::string problem = socket.Listen(args.socket, args.allows_group ? 0660 : 0600);
+      !problem.empty()) {
+    return context.Refuse(fmt::format("cannot listen on {}: {}", args.socket, problem),
+                          ExitCode::kFailed);
+  }
+  reporter.emplace(context).Print("listening on " + args.socket);
+  while (!stop.raised()) {
+    for (const WitnessedLease& node : socket.Poll(milliseconds(200))) {
+      reporter->Report(node);
+    }
+  }
+  return ExitCode::kOk;
+}
+
+}  // namespace
+
+void AddNodeCommands(CLI::App& app, CommandContext& context) {
+  CLI::App* node = app.add_subcommand("node", "Support the nodes of a sharded service");
+  node->require_subcommand(1);
+  const auto args = std::make_shared<WitnessArgs>();
+  CLI::App* witness =
+      AddVerb(*node, context, "witness",
+              "End the lease of a node on this machine as soon as it exits", RunWitness, args);
+  witness
+      ->add_option("SOCKET", args->socket,
+                   "Listen on this Unix socket, which must not be forwarded to another process")
+      ->required();
+  witness->add_flag("--allow-group", args->allows_group,
+                    "Let the socket file's group connect too, and so end the leases of nodes");
+}
+
+}  // namespace kvorum::client::cli
