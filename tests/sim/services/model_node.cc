@@ -3,9 +3,11 @@
 #include <google/protobuf/util/time_util.h>
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "server/base/errors.h"
+#include "server/base/mutants.h"
 #include "server/metadata/brokers/broker_fencing.h"
 #include "tests/sim/checkers/checks.h"
 
@@ -25,6 +27,16 @@ ModelNode::ModelNode(World& world, Options options, Random random, OnGained on_g
   if (options_.id >= 0) {
     Heartbeat();
   }
+}
+
+void ModelNode::Kill() {
+  is_running_ = false;
+  ReportExit();
+}
+
+void ModelNode::Stop() {
+  claims_.Leave(LocalTime());
+  KVORUM_MUTANT(ServiceWitnessClosedAtStop, ReportExit());
 }
 
 Duration ModelNode::LocalTime() const {
@@ -83,6 +95,7 @@ void ModelNode::Send(const controller::Command& command,
 void ModelNode::OnCallFailed(NodeId controller, const absl::Status& status) {
   KVORUM_CHECK(!absl::IsInvalidArgument(status), "node {} would stop: {}", options_.actor,
                status.ToString());
+  KVORUM_MUTANT(ServiceResetCountsAsDeath, if (absl::IsUnknown(status)) ReportExit());
   if (!status.ok() && controller == finder_.target()) {
     absl::IsUnknown(status) ? finder_.TryAnother() : finder_.OnError(status);
   }
@@ -93,6 +106,7 @@ void ModelNode::Tick() {
     return Kill();
   }
   Later(DrawBetween(random_, {}, options_.terms.lease / 3), [this] { Tick(); });
+  AddLoads();
   if (auto renewal = claims_.Begin(LocalTime())) {
     epoch_ < 0 ? Register() : Renew(*std::move(renewal));
   }
@@ -111,6 +125,7 @@ void ModelNode::Register() {
     request.mutable_topics()->Assign(options_.terms.topics.begin(), options_.terms.topics.end());
   }
   if (options_.id < 0) {
+    request.set_capacity(options_.capacity);
     *request.mutable_ephemeral_lease() =
         google::protobuf::util::TimeUtil::NanosecondsToDuration(options_.terms.lease.count());
   }
@@ -145,16 +160,52 @@ void ModelNode::Heartbeat() {
   StartCall(world_, random_, std::move(call));
 }
 
+// The partitions have very different rates, which do not depend on their owners.
+void ModelNode::AddLoads() {
+  const Duration now = LocalTime();
+  const std::chrono::duration<double> elapsed = now - std::exchange(loaded_until_, now);
+  for (const client::Shard& shard : open_) {
+    if (const auto grant = claims_.table().Find(shard.topic, shard.partition, now)) {
+      claims_.AddLoad(*grant, shard.partition * shard.partition * elapsed.count());
+    }
+  }
+}
+
+void ModelNode::ReportExit() {
+  constexpr int kAttempts = 4;
+  const std::optional<v1::ClaimPartitionsRequest> report = std::exchange(exit_report_, {});
+  for (int attempt = 0; report.has_value() && attempt < kAttempts; ++attempt) {
+    world_.queue.After(options_.terms.lease * attempt / kAttempts, [this, request = *report] {
+      Send<v1::ClaimPartitionsResponse>(request, [](const auto& /*response*/) {});
+    });
+  }
+}
+
 void ModelNode::Renew(client::LeaseState::Renewal renewal) {
   renewal.request.set_broker_id(id_);
   renewal.request.set_broker_epoch(epoch_);
   v1::ClaimPartitionsRequest sent = renewal.request;
   if (options_.is_released) {
     sent.clear_progress();
+  } else if (options_.accepts_standbys) {
+    sent.set_capacity(options_.capacity);
+    claims_.table().ReportLoad(LocalTime(), *sent.mutable_load());
+  } else {
+    sent.mutable_progress()->clear_accepts_standbys();
+  }
+  if (options_.has_witness) {
+    v1::ClaimPartitionsRequest& report = exit_report_.emplace();
+    report.set_broker_id(id_);
+    report.set_broker_epoch(epoch_);
+    *report.mutable_lease() = sent.lease();
+    report.set_highest_token(std::numeric_limits<int64_t>::max());
+    report.set_has_exited(true);
   }
   Send<v1::ClaimPartitionsResponse>(sent, [this, renewal](auto response) {
     const ErrorReason reason = GetErrorReason(response.status());
     if (response.ok()) {
+      KVORUM_CHECK(options_.accepts_standbys || response->standby().empty(),
+                   "node {} gets a standby that it has not accepted", options_.actor);
       if (options_.is_released) {
         response->clear_releasing_tokens();
       }

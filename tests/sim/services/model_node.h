@@ -23,8 +23,11 @@ class ModelNode {
  public:
   struct Options {
     int actor = 0;
-    int32_t id = -1;           // -1: ephemeral
-    bool is_released = false;  // it uses only the fields that release 0.3 has
+    int32_t id = -1;                // -1: ephemeral
+    bool is_released = false;       // it uses only the fields that release 0.3 has
+    bool accepts_standbys = false;  // otherwise it also reports no load, like release 0.4
+    bool has_witness = false;
+    double capacity = 0;
     bool prepares = false;
     int concurrency = 1;
     client::LeaseState::Terms terms;
@@ -39,8 +42,8 @@ class ModelNode {
   // Starts the process. The object must outlive the event queue's last event.
   ModelNode(World& world, Options options, Random random, OnGained on_gained);
 
-  void Kill() { is_running_ = false; }
-  void Stop() { claims_.Leave(LocalTime()); }
+  void Kill();
+  void Stop();
   void PauseFor(Duration time) { paused_until_ = world_.queue.now() + time; }
   // Ends the faults of the callbacks and the calls.
   void Calm() { is_calm_ = true; }
@@ -50,6 +53,9 @@ class ModelNode {
   const Options& options() const { return options_; }
   int32_t id() const { return id_; }
   bool is_running() const { return is_running_; }
+  bool IsStandbyOf(const client::Shard& shard) const {
+    return claims_.table().IsPreparedStandby(shard);
+  }
   const std::string& transcript() const { return claims_.transcript(); }
   // Returns the partitions for which owns() is true.
   std::vector<client::Shard> Owned() const;
@@ -69,6 +75,9 @@ class ModelNode {
   void Tick();
   void Register();
   void Heartbeat();
+  void AddLoads();
+  // Sends the witness's report, and repeats it for one lease.
+  void ReportExit();
   void Renew(client::LeaseState::Renewal renewal);
   void Apply(const client::LeaseState::Renewal& renewal,
              const v1::ClaimPartitionsResponse& response);
@@ -86,6 +95,8 @@ class ModelNode {
   Uuid incarnation_;
   int32_t id_;
   int64_t epoch_ = -1;
+  std::optional<v1::ClaimPartitionsRequest> exit_report_;  // for the last epoch that was renewed
+  Duration loaded_until_{};
   std::map<Table::Group, int> busy_slots_;
   std::set<client::Shard> prepared_;
   std::set<client::Shard> open_;

@@ -36,6 +36,8 @@ class RecordedClaims {
   std::optional<Table::Task> Start(const Table::Group& group, Time now);
   bool AbandonIfEnded(const Table::Task& task, Time now);
   void Finish(const Table::Task& task, bool has_succeeded, Time now);
+  // Loads affect no decision of the node, so transcripts omit them.
+  void AddLoad(const client::Grant& grant, double amount) { table_.AddLoad(grant, amount); }
 
  private:
   bool is_recording() const { return !transcript_.empty(); }

@@ -24,7 +24,8 @@ class ServiceRun {
       : simulation_(options),
         world_(simulation_.world()),
         random_(options.seed ^ 0x6b766f72756d5e51ULL),
-        places_(static_cast<size_t>(random_.Between(2, 5))) {
+        places_(static_cast<size_t>(random_.Between(2, 5))),
+        is_weighted_(random_.OneIn(1, 4)) {
     for (int64_t count = random_.Between(1, 3); count > 0; --count) {
       topics_.insert(fmt::format("shards-{}", count));
     }
@@ -107,6 +108,11 @@ class ServiceRun {
 
   bool HasServicesLevel() const { return image().features().metadata_level() >= kServicesLevel; }
 
+  bool HasStandbyLevel() const {
+    return world_.options.bootstrap_metadata_level >= kPlacementLevel;
+  }
+  static bool HasStandbys(const std::string& topic) { return topic != "shards-2"; }
+
   void RaiseLevel(int32_t level) {
     v1::UpdateFeaturesRequest request;
     request.add_updates()->set_name(kMetadataVersionFeature);
@@ -122,6 +128,11 @@ class ServiceRun {
                                .longest_callback = lease / LogUniform(random_, 2, 200)};
     if (options.is_released || !HasServicesLevel() || random_.OneIn(1, 3)) {
       options.id = kFirstServiceNodeId + static_cast<int32_t>(place);
+    }
+    if (!options.is_released && !random_.OneIn(1, 5)) {
+      options.accepts_standbys = true;
+      options.has_witness = random_.OneIn(1, 2);
+      options.capacity = is_weighted_ ? static_cast<double>(random_.Between(0, 3)) : 0;
     }
     options.prepares = !options.is_released && random_.OneIn(1, 2);
     options.concurrency = options.is_released ? 1 : static_cast<int>(random_.Between(1, 3));
@@ -140,9 +151,20 @@ class ServiceRun {
     topic.set_name(name);
     topic.set_exclusive(true);
     topic.set_partition_count(static_cast<int32_t>(random_.Between(1, 9)));
+    const auto configure = [&topic](const std::string& key, const std::string& value) {
+      auto& config = *topic.add_configs();
+      config.set_name(key);
+      config.set_value(value);
+    };
     if (HasServicesLevel() && random_.OneIn(1, 3)) {
-      topic.add_configs()->set_name(kLevellingDelay);
-      topic.mutable_configs(0)->set_value("2000");
+      configure(kLevellingDelay, "2000");
+    }
+    if (HasStandbyLevel() && HasStandbys(name)) {
+      configure(kStandby, "true");
+    }
+    if (HasStandbyLevel() && is_weighted_) {
+      configure(kLevellingByLoad, "true");
+      configure(kMovesPerHour, "600");
     }
     Submit(request);
   }
@@ -223,10 +245,26 @@ class ServiceRun {
     last_gain_ = world_.queue.now();
   }
 
+  // Returns true if each partition has one prepared standby, unless no other node accepts any.
+  bool AreStandbysPrepared() const {
+    const auto accepts = [](const ModelNode* node) { return node->options().accepts_standbys; };
+    for (const ModelNode* owner : places_) {
+      const bool has_candidate = std::ranges::count_if(places_, accepts) > (accepts(owner) ? 1 : 0);
+      for (const client::Shard& shard : owner->Owned()) {
+        const auto stands_by = [&shard](const ModelNode* node) { return node->IsStandbyOf(shard); };
+        const bool needs_one = has_candidate && HasStandbyLevel() && HasStandbys(shard.topic);
+        if (std::ranges::count_if(places_, stands_by) != (needs_one ? 1 : 0)) {
+          return false;
+        }
+      }
+    }
+    return true;
+  }
+
   // Returns true if all partitions are open and even, none is moving, and no other lease remains.
   bool IsAtRest() const {
-    const auto is_even = [](const std::vector<int64_t>& counts) {
-      return std::ranges::max(counts) - std::ranges::min(counts) <= 1;
+    const auto is_even = [this](const std::vector<int64_t>& counts) {
+      return is_weighted_ || std::ranges::max(counts) - std::ranges::min(counts) <= 1;
     };
     std::vector<int64_t> totals;
     for (const ModelNode* node : places_) {
@@ -251,7 +289,8 @@ class ServiceRun {
         return false;
       }
     }
-    return is_even(totals) && image().claims().leases.size() == places_.size();
+    return is_even(totals) && image().claims().leases.size() == places_.size() &&
+           AreStandbysPrepared();
   }
 
   void AwaitRest() {
@@ -277,6 +316,7 @@ class ServiceRun {
   World& world_;
   Random random_;
   std::vector<ModelNode*> places_;  // the current process of each of the service's replicas
+  const bool is_weighted_;          // the nodes have capacities, and the topics level by load
   std::set<std::string> topics_;
   std::map<std::pair<std::string, int32_t>, int64_t> tokens_;
   TimePoint last_gain_;
@@ -288,7 +328,9 @@ SimOptions WithServiceLimits(SimOptions options) {
   options.judges_callers = false;
   options.max_clock_drift_ppm = std::min(options.max_clock_drift_ppm, kMaxServiceDriftPpm);
   options.max_clock_fault_ppm = kMaxServiceDriftPpm;
-  options.bootstrap_metadata_level = options.seed % 3 == 0 ? kClaimsLevel : kServicesLevel;
+  options.bootstrap_metadata_level = options.seed % 3 == 0   ? kClaimsLevel
+                                     : options.seed % 6 == 1 ? kServicesLevel
+                                                             : kPlacementLevel;
   return options;
 }
 
