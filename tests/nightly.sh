@@ -9,7 +9,7 @@
 #   kafka-versions   a fault run with brokers of all supported releases
 #   kafka-suite      Kafka's own integration tests
 #   pulsar           Pulsar's tests of metadata stores, and a Pulsar broker and bookie through failovers
-#   upgrade          a rolling upgrade and rollback from metadata levels 6 to 8, with Kafka brokers
+#   upgrade          a rolling upgrade and rollback from metadata levels 6 to 8 with Kafka brokers, and from 9 with old clients
 #   unsigned-char    the unit tests with -funsigned-char, as on arm64
 #   arm64            the storage tests and a mixed quorum, cross-compiled and emulated
 #   mutants          checks that the tests notice known bugs
@@ -80,6 +80,24 @@ run_on_kubernetes() {
     fi
 }
 
+run_upgrades() {
+    build release
+    # Level 8 stays optimized, because the part `kubernetes` makes an image of the same build.
+    local unoptimized=(--toolchain "$PWD/deploy/cmake/prefer_clang.cmake" -DKVORUM_WERROR=OFF
+        '-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O0 -DNDEBUG')
+    build_earlier_release 117bb96 level-6 "${unoptimized[@]}"
+    tests/kafka/upgrade_run.py build/release/bin build/level-6/build/release/bin
+    build_earlier_release edc1e13 level-7 "${unoptimized[@]}"
+    tests/kafka/life_cycle_run.py build/release/bin --old build/level-7/build/release/bin
+    build_earlier_release 26a62a8 level-8
+    tests/partitions/service_upgrade_run.py build/release/bin build/level-8
+    tests/kafka/life_cycle_run.py build/release/bin --old build/level-8/build/release/bin
+    build_earlier_release e0677a9 level-9 "${unoptimized[@]}"
+    cmake --build build/level-9/build/release --target demo_broker node_driver
+    build/level-9/client/java/build.sh
+    tests/partitions/service_upgrade_run.py build/release/bin build/level-9
+}
+
 run_part() {
     case $1 in
         optimized) tests/run.sh --all --no-tests=error ;;
@@ -102,19 +120,7 @@ run_part() {
             build release
             run_tests release --tests-regex '^pulsar_'
             ;;
-        upgrade)
-            build release
-            # Level 8 stays optimized, because the part `kubernetes` makes an image of the same build.
-            unoptimized=(--toolchain "$PWD/deploy/cmake/prefer_clang.cmake" -DKVORUM_WERROR=OFF
-                '-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O0 -DNDEBUG')
-            build_earlier_release 117bb96 level-6 "${unoptimized[@]}"
-            tests/kafka/upgrade_run.py build/release/bin build/level-6/build/release/bin
-            build_earlier_release edc1e13 level-7 "${unoptimized[@]}"
-            tests/kafka/life_cycle_run.py build/release/bin --old build/level-7/build/release/bin
-            build_earlier_release 26a62a8 level-8
-            tests/partitions/service_upgrade_run.py build/release/bin build/level-8
-            tests/kafka/life_cycle_run.py build/release/bin --old build/level-8/build/release/bin
-            ;;
+        upgrade) run_upgrades ;;
         unsigned-char)
             cmake --preset quick -B build/unsigned-char -DCMAKE_CXX_FLAGS=-funsigned-char >/dev/null
             cmake --build build/unsigned-char --target tested
