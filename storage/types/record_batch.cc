@@ -2,7 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
+#include <bit>
+#include <cstring>
 #include <limits>
 
 #include "server/base/crc32c.h"
@@ -17,22 +20,40 @@ constexpr uint8_t kControlFlag = 1;
 constexpr size_t kCrcPosition = 4;
 constexpr size_t kAfterCrc = 8;
 
-std::string EncodeHeader(const RecordBatch& batch) {
-  std::string header;
-  header.reserve(kBatchHeaderBytes);
-  PutBigEndian<uint16_t>(header, kMagic);
-  PutBigEndian<uint8_t>(header, kBatchFormat);
-  PutBigEndian<uint8_t>(header, batch.is_control ? kControlFlag : 0);
-  PutBigEndian<uint32_t>(header, 0);  // header_crc, filled below
-  PutBigEndian<int64_t>(header, batch.base_offset.value());
-  PutBigEndian<int32_t>(header, batch.record_count);
-  PutBigEndian<int32_t>(header, batch.epoch.value());
-  PutBigEndian<int64_t>(header, batch.append_time_ms);
-  PutBigEndian<uint32_t>(header, static_cast<uint32_t>(batch.payload ? batch.payload->size() : 0));
-  PutBigEndian<uint32_t>(header, batch.payload_crc);
-  PutBigEndian<uint64_t>(header, batch.chain_hash);
-  return header;
-}
+// Does not allocate, because each write's header is encoded about ten times in a cluster.
+class EncodedHeader {
+ public:
+  explicit EncodedHeader(const RecordBatch& batch) {
+    size_t at = Put<uint16_t>(0, kMagic);
+    at = Put<uint8_t>(at, kBatchFormat);
+    at = Put<uint8_t>(at, batch.is_control ? kControlFlag : 0);
+    at = Put<uint32_t>(at, 0);  // header_crc, see SetCrc
+    at = Put<int64_t>(at, batch.base_offset.value());
+    at = Put<int32_t>(at, batch.record_count);
+    at = Put<int32_t>(at, batch.epoch.value());
+    at = Put<int64_t>(at, batch.append_time_ms);
+    at = Put<uint32_t>(at, static_cast<uint32_t>(batch.payload ? batch.payload->size() : 0));
+    at = Put<uint32_t>(at, batch.payload_crc);
+    Put<uint64_t>(at, batch.chain_hash);
+  }
+
+  void SetCrc(uint32_t crc) { Put(kCrcPosition, crc); }
+  std::string_view view() const { return {bytes_.data(), bytes_.size()}; }
+
+ private:
+  // Writes `value` in big-endian order, and returns the position after it.
+  template <typename T>
+  size_t Put(size_t at, T value) {
+    auto bytes = std::bit_cast<std::array<char, sizeof(T)>>(value);
+    if constexpr (std::endian::native == std::endian::little) {
+      std::reverse(bytes.begin(), bytes.end());
+    }
+    std::memcpy(bytes_.data() + at, bytes.data(), sizeof(T));
+    return at + sizeof(T);
+  }
+
+  std::array<char, kBatchHeaderBytes> bytes_{};
+};
 
 uint32_t HeaderCrc(std::string_view header) {
   return Crc32c(header.substr(kAfterCrc, kBatchHeaderBytes - kAfterCrc),
@@ -53,9 +74,9 @@ uint64_t GenesisChainHash(std::string_view cluster_id) { return Hash64(cluster_i
 
 uint64_t NextChainHash(uint64_t previous, const RecordBatch& batch) {
   // Everything of the header but the chain itself and the CRC that covers it.
-  std::string_view header;
-  const std::string encoded = EncodeHeader(batch);
-  header = std::string_view(encoded).substr(kAfterCrc, kBatchHeaderBytes - kAfterCrc - 8);
+  const EncodedHeader encoded(batch);
+  const std::string_view header =
+      encoded.view().substr(kAfterCrc, kBatchHeaderBytes - kAfterCrc - 8);
   return Hash64(header, previous ^ (batch.is_control ? kControlFlag : 0));
 }
 
@@ -75,11 +96,9 @@ RecordBatch MakeBatch(Offset base_offset, int32_t record_count, Epoch epoch, boo
 }
 
 void AppendEncodedBatchHeader(const RecordBatch& batch, std::string& out) {
-  std::string header = EncodeHeader(batch);
-  std::string crc;
-  PutBigEndian<uint32_t>(crc, HeaderCrc(header));
-  header.replace(kCrcPosition, crc.size(), crc);
-  out.append(header);
+  EncodedHeader header(batch);
+  header.SetCrc(HeaderCrc(header.view()));
+  out.append(header.view());
 }
 
 void AppendEncodedBatch(const RecordBatch& batch, std::string& out) {

@@ -33,6 +33,16 @@ TEST(RecordBatchTest, DecodesWhatItEncoded) {
   EXPECT_EQ(*decoded->payload, "three records");
 }
 
+TEST(RecordBatchTest, KeepsTheStoredLayout) {
+  RecordBatch batch = MakeBatch(Offset(0x0102030405), 6, Epoch(7), /*is_control=*/true, -2,
+                                std::make_shared<const std::string>("ab"), 0);
+  batch.payload_crc = 0x0a0b0c0d;
+  batch.chain_hash = 0x1122334455667788;
+  EXPECT_EQ(absl::BytesToHexString(EncodeBatch(batch)),
+            "4b5601012c459e4900000001020304050000000600000007"
+            "fffffffffffffffe000000020a0b0c0d11223344556677886162");
+}
+
 TEST(RecordBatchTest, RefusesEveryFlippedBit) {
   const std::string frame = EncodeBatch(ExampleBatch());
   for (size_t byte = 0; byte < frame.size(); ++byte) {
