@@ -4,6 +4,7 @@
 
 #include <limits>
 
+#include "absl/strings/escaping.h"
 #include "server/base/errors.h"
 #include "storage/types/big_endian.h"
 
