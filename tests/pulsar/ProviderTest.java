@@ -75,6 +75,19 @@ public class ProviderTest {
   }
 
   @Test
+  public void onlyTheFirstCreateAfterEachDeleteSucceeds() {
+    List<CompletableFuture<Boolean>> outcomes = new ArrayList<>();
+    for (int i = 0; i < 30; i++) {
+      outcomes.add(store.put("/once", DATA, Optional.of(-1L)).handle((stat, e) -> e == null));
+      if (i % 10 == 9) {
+        store.delete("/once", Optional.empty());
+      }
+    }
+    assertEquals(outcomes.stream().map(CompletableFuture::join).toList(),
+        LongStream.range(0, 30).mapToObj(i -> i % 10 == 0).toList());
+  }
+
+  @Test
   public void concurrentPutsGetEachVersionAndEachSequenceNumberOnce() throws Exception {
     List<CompletableFuture<Stat>> puts = new ArrayList<>();
     List<CompletableFuture<Stat>> creates = new ArrayList<>();

@@ -62,13 +62,14 @@ public final class KvorumMetadataStore extends AbstractMetadataStore {
       }
       return stat;
     };
-    return isSequential ? operations.run(put) : operations.write(path, put);
+    boolean isCreate = version.equals(Optional.of(-1L));
+    return isSequential ? operations.run(put) : operations.put(path, isCreate, put);
   }
 
   @Override
   protected CompletableFuture<Void> storeDelete(String path, Optional<Long> version) {
     var tree = new Tree(connection);
-    return operations.write(path, () -> {
+    return operations.delete(path, () -> {
       tree.delete(path, version);
       invalidateAncestors(path);
       return null;

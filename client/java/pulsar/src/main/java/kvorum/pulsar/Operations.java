@@ -10,62 +10,103 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import org.apache.pulsar.metadata.api.MetadataStoreException;
 import org.apache.pulsar.metadata.api.MetadataStoreException.AlreadyClosedException;
+import org.apache.pulsar.metadata.api.MetadataStoreException.BadVersionException;
 
 /**
- * Runs blocking operations on a pool of threads. An operation waits for the earlier writes of its
+ * Runs blocking operations on pools of threads. An operation waits for the earlier writes of its
  * path, because ZooKeeper keeps the order of a client's calls. Owned by the store. Thread-safe.
  */
 final class Operations implements AutoCloseable {
   private static final int THREAD_COUNT = 64;
 
-  private final ThreadPoolExecutor threads = new ThreadPoolExecutor(THREAD_COUNT, THREAD_COUNT,
-      1, TimeUnit.MINUTES, new LinkedBlockingQueue<>(), task -> {
-        var thread = new Thread(task, "kvorum-pulsar-call");
-        thread.setDaemon(true);
-        return thread;
-      });
+  private final ThreadPoolExecutor threads = newPool();
+  /** Behind a burst of new ephemeral nodes, their deletes would let the session reach its limit. */
+  private final ThreadPoolExecutor deleters = newPool();
   private final Executor callbacks;
-  private final Map<String, CompletableFuture<Void>> lastWrites = new ConcurrentHashMap<>();
+  /** Each completes with a time after which it has seen that the node exists, or with null. */
+  private final Map<String, CompletableFuture<Long>> lastWrites = new ConcurrentHashMap<>();
   private final Set<CompletableFuture<?>> unfinished = ConcurrentHashMap.newKeySet();
 
-  /** The futures complete on {@code callbacks}, so that Pulsar's code cannot block the pool. */
+  /** The futures complete on {@code callbacks}, so that Pulsar's code cannot block the pools. */
   Operations(Executor callbacks) {
     this.callbacks = callbacks;
-    threads.allowCoreThreadTimeOut(true);
+  }
+
+  private static ThreadPoolExecutor newPool() {
+    var pool = new ThreadPoolExecutor(THREAD_COUNT, THREAD_COUNT, 1, TimeUnit.MINUTES,
+        new LinkedBlockingQueue<>(), task -> {
+          var thread = new Thread(task, "kvorum-pulsar-call");
+          thread.setDaemon(true);
+          return thread;
+        });
+    pool.allowCoreThreadTimeOut(true);
+    return pool;
   }
 
   <T> CompletableFuture<T> read(String path, Callable<T> operation) {
-    return runAfter(lastWrites.get(path), operation, () -> {});
+    return runAfter(lastWrites.get(path), threads, operation, () -> {});
   }
 
-  <T> CompletableFuture<T> write(String path, Callable<T> operation) {
-    var done = new CompletableFuture<Void>();
-    return runAfter(lastWrites.put(path, done), operation, () -> {
-      lastWrites.remove(path, done);
-      done.complete(null);
-    });
+  /**
+   * A create fails without a call if the node has been seen while it waited for its turn. Pulsar
+   * can start thousands of creates of one parent at once.
+   */
+  <T> CompletableFuture<T> put(String path, boolean isCreate, Callable<T> operation) {
+    long issued = System.nanoTime();
+    var done = new CompletableFuture<Long>();
+    CompletableFuture<Long> earlier = lastWrites.put(path, done);
+    var seenAfter = new AtomicReference<Long>();
+    return runAfter(earlier, threads, () -> {
+      Long known = earlier == null ? null : earlier.getNow(null);
+      if (isCreate && known != null && known - issued > 0) {
+        seenAfter.set(known);
+        throw new BadVersionException(path + " already exists");
+      }
+      long start = System.nanoTime();
+      try {
+        T result = operation.call();
+        seenAfter.set(start);
+        return result;
+      } catch (BadVersionException e) {
+        seenAfter.set(isCreate ? start : null);
+        throw e;
+      }
+    }, () -> endWrite(path, done, seenAfter.get()));
+  }
+
+  <T> CompletableFuture<T> delete(String path, Callable<T> operation) {
+    var done = new CompletableFuture<Long>();
+    return runAfter(
+        lastWrites.put(path, done), deleters, operation, () -> endWrite(path, done, null));
   }
 
   /** Runs an operation that depends on no earlier one. */
   <T> CompletableFuture<T> run(Callable<T> operation) {
-    return runAfter(null, operation, () -> {});
+    return runAfter(null, threads, operation, () -> {});
   }
 
   /** Fails the unfinished operations. A write among them may still be applied. */
   @Override
   public void close() {
     threads.shutdownNow();
+    deleters.shutdownNow();
     unfinished.forEach(result -> result.completeExceptionally(new AlreadyClosedException()));
   }
 
+  private void endWrite(String path, CompletableFuture<Long> done, Long seenAfter) {
+    lastWrites.remove(path, done);
+    done.complete(seenAfter);
+  }
+
   private <T> CompletableFuture<T> runAfter(
-      CompletableFuture<Void> earlier, Callable<T> operation, Runnable onEnd) {
+      CompletableFuture<?> earlier, Executor pool, Callable<T> operation, Runnable onEnd) {
     var result = new CompletableFuture<T>();
     unfinished.add(result);
     result.whenComplete((value, failure) -> unfinished.remove(result));
-    Runnable start = () -> execute(threads, result, () -> {
+    Runnable start = () -> execute(pool, result, () -> {
       execute(callbacks, result, completionOf(operation, result));
       onEnd.run();
     });
