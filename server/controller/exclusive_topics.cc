@@ -191,7 +191,10 @@ void ExclusiveTopics::NoteRenewal(TimePoint now, const v1::ClaimPartitionsReques
     AdoptStandbys(*lease);
   }
   ReportStandbys(now, *lease, response);
-  if (NoteProgress(now, *lease, response) || has_report_changed || may_lead_in_vain) {
+  const NodeHistory& node = *failures_->Find(epoch);
+  const bool may_need_partition = is_first && node.is_adopted && node.opened.empty();
+  if (NoteProgress(now, *lease, response) || has_report_changed || may_lead_in_vain ||
+      may_need_partition) {
     MarkTopicsOf(*lease);
   }
   KVORUM_MUTANT(ServiceIdleRenewalIgnored, if (!has_records) return);

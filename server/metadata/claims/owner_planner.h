@@ -113,6 +113,7 @@ class OwnerPlanner {
   bool IsChosenFor(int32_t index, BrokerId node) const;
   void PlanTrials(std::vector<int32_t> suspects);
   std::vector<Share*> FindTriers(const std::vector<PartitionKey>& all_suspects);
+  bool NeedsFirstPartition(const Share& share) const;
   void GiveFirstPartitions();
   Share* FindGiver();
 

@@ -133,15 +133,25 @@ OwnerPlanner::Share* OwnerPlanner::FindGiver() {
   return giver;
 }
 
+bool OwnerPlanner::NeedsFirstPartition(const Share& share) const {
+  const NodeHistory* node = share.history;
+  if (node == nullptr || !node->opened.empty() || share.declined != nullptr ||
+      share.count != share.broken_count) {
+    return false;
+  }
+  // A new leader does not know whether such a node still runs.
+  const bool is_unconfirmed = node->is_adopted && share.report == nullptr;
+  // Levelling by load can empty a node whose only partition was too heavy for it.
+  const bool was_emptied = hints_.load.has_value() && node->is_proven && node->has_served;
+  return !is_unconfirmed && !was_emptied;
+}
+
 // A node that serves nothing gets a partition that works at another node. If it cannot open that
 // one, it fails its readiness probe.
 void OwnerPlanner::GiveFirstPartitions() {
   std::vector<Share*> idle;
   for (Share* share : takers_) {
-    if (share->history != nullptr && share->history->opened.empty() && share->declined == nullptr &&
-        share->count == share->broken_count &&
-        // Levelling by load can empty a node whose only partition was too heavy for it.
-        !(hints_.load.has_value() && share->history->is_proven && share->history->has_served)) {
+    if (NeedsFirstPartition(*share)) {
       idle.push_back(share);
     }
   }

@@ -114,6 +114,20 @@ TEST_F(ServiceFailuresTest, ANodeIsProvenByAnOpenPartitionAndFailsWithADecline) 
   EXPECT_TRUE(response.is_proven() && !response.is_failing());
 }
 
+TEST_F(ServiceFailuresTest, ANewLeaderGivesAnIdleNodeAPartitionOnlyAfterItHasRenewed) {
+  SetConfig(v1::CONFIG_RESOURCE_TYPE_TOPIC, "shards", kLevellingDelay, "600000");
+  const int32_t second = Arrive();
+  *Progress(second).mutable_declined() = Sync(second).incoming();
+  Sync(second);
+  Progress(second).clear_declined();
+  controller().Deactivate();
+  Activate();
+  Pass(std::chrono::seconds(1));
+  EXPECT_EQ(committed->topics().LoadOf(BrokerId(second)).replicas, 0);
+  Settle();
+  EXPECT_EQ(Held(second), 1);
+}
+
 TEST_F(ServiceFailuresTest, ANodeIsProvenIfThereIsNothingToTry) {
   const int32_t owner = Arrive(Pod({"job"}));
   EXPECT_TRUE(Sync(owner).is_proven()) << "the topic is missing";
