@@ -49,6 +49,7 @@ void AddServiceSamples(std::map<std::string, v1::MetadataRecord>& samples) {
   lease.set_reports_progress(true);
   lease.set_stopping(true);
   lease.set_principal("User:cache");
+  samples["lease_with_capacity"].mutable_lease()->set_capacity(2.5);
 }
 
 void AddSettingsSamples(std::map<std::string, v1::MetadataRecord>& samples) {
