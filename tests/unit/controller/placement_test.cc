@@ -163,7 +163,7 @@ TEST_F(PlacementRulesTest, ADelayedOrMalformedLoadReportChangesNoEstimate) {
 
 TEST_F(PlacementRulesTest, AWitnessEndsALeaseButNotThatOfTheNextOwner) {
   const int32_t second = ArriveIn("");
-  Serve({});
+  Serve(2 * kLease);  // so that the first crash counts against no partition
   v1::ClaimPartitionsRequest contradictory = nodes[first];
   contradictory.set_has_exited(true);
   EXPECT_EQ(Do(contradictory)->reason(), ErrorReason::INVALID_REQUEST);
