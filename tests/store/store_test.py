@@ -15,8 +15,9 @@ from driver import Driver, driver_command
 from harness import Quorum, say, wait_for
 from model import Scan
 from random_calls import KEYS, RandomCalls
+from register import check_linearizable, use_register
 
-CALLERS, STEPS, FAILOVERS = 12, 60, 2
+CALLERS, REGISTER_CALLERS, STEPS, FAILOVERS = 12, 4, 60, 2
 MAX_VALUE_BYTES = 1_000_000
 PIPELINE_END_S = 10  # far above the time after which a library closes an idle pipeline
 
@@ -39,14 +40,16 @@ def run_random_calls(checker: Checker, seed: str, may_end: threading.Event) -> N
 
 
 def check_concurrent_callers(quorum: Quorum, driver: Driver, name: str, seed: int) -> None:
-    """Each caller has its own namespace and model. Leaders are killed while calls are in progress."""
+    """Each caller has its own namespace and model, and others share one key. Leaders are killed meanwhile."""
     may_end = threading.Event()
     checkers = [Checker(driver, f"{name}-{caller}") for caller in range(CALLERS)]
 
     def commit_count() -> int:
         return sum(len(checker.model.commits) for checker in checkers)
 
-    with ThreadPoolExecutor(CALLERS) as pool:
+    with ThreadPoolExecutor(CALLERS + REGISTER_CALLERS) as pool:
+        sharers = [pool.submit(use_register, Checker(driver, f"{name}-shared"), f"v{number}", may_end)
+                   for number in range(REGISTER_CALLERS)]
         callers = [pool.submit(run_random_calls, checker, f"{seed}-{name}-{number}", may_end)
                    for number, checker in enumerate(checkers)]
         try:
@@ -58,7 +61,9 @@ def check_concurrent_callers(quorum: Quorum, driver: Driver, name: str, seed: in
             may_end.set()
         for caller in as_completed(callers):
             caller.result()
-    say(f"{name}: {commit_count()} commits agree with the model")
+    history = [operation for sharer in sharers for operation in sharer.result()]
+    check_linearizable(history)
+    say(f"{name}: {commit_count()} commits agree with the model, and {len(history)} calls on one key are linearizable")
 
 
 def check_transport(quorum: Quorum, checker: Checker, is_batching: bool) -> None:
