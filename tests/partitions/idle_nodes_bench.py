@@ -5,17 +5,47 @@ One process runs all nodes with the Go library, each with its own connections an
 measurement, that process is paused until all leases have ended. Finally the nodes stop.
 """
 import argparse
+import contextlib
 import re
 import signal
+import threading
 import time
 from pathlib import Path
+from typing import Iterator
 
 from harness import TOP, Process, Quorum, run, wait_for
 
 
-def cpu_seconds(quorum: Quorum) -> float:
+def cpu_seconds_of(process: Process) -> float:
     # This is the id of a process's CPU clock, as clock_getcpuclockid returns it on Linux.
-    return sum(time.clock_gettime(~node.popen.pid << 3 | 2) for node in quorum.nodes.values())
+    return time.clock_gettime(~process.popen.pid << 3 | 2)
+
+
+def cpu_seconds(quorum: Quorum) -> float:
+    return sum(map(cpu_seconds_of, quorum.nodes.values()))
+
+
+@contextlib.contextmanager
+def throttled(process: Process, cores: float) -> Iterator[None]:
+    """Pauses the process whenever it has used more than this part of a core, as a container's CPU limit does."""
+    is_over = threading.Event()
+
+    def throttle() -> None:
+        while not is_over.is_set():
+            start, used = time.monotonic(), cpu_seconds_of(process)
+            time.sleep(0.02)
+            if (debt := (cpu_seconds_of(process) - used) / cores - (time.monotonic() - start)) > 0:
+                process.popen.send_signal(signal.SIGSTOP)
+                time.sleep(debt)
+                process.popen.send_signal(signal.SIGCONT)
+
+    thread = threading.Thread(target=throttle)
+    thread.start()
+    try:
+        yield
+    finally:
+        is_over.set()
+        thread.join()
 
 
 def client_bytes(quorum: Quorum) -> int:
@@ -40,12 +70,14 @@ def measure(quorum: Quorum, count: int, seconds: float) -> None:
     program = quorum.folder / "crowd"
     run("go", "build", "-trimpath", "-o", program, TOP / "tests/go/crowd.go", cwd=TOP / "client/go")
     quorum.ctl("topic", "create", "crowd", "--exclusive", f"-p{10 * count}")
-    crowd = quorum.spawn(program, quorum.endpoints, str(count))
+    crowd, start = quorum.spawn(program, quorum.endpoints, str(count)), time.monotonic()
     await_open(quorum, crowd, count)
+    start_s = time.monotonic() - start
     time.sleep(3)  # lets the last reports of the start end
     offset, traffic, cpu = quorum.high_watermark(), client_bytes(quorum), cpu_seconds(quorum)
     time.sleep(seconds)
     cpu, traffic, records = cpu_seconds(quorum) - cpu, client_bytes(quorum) - traffic, quorum.high_watermark() - offset
+    expiries = sum(len(node.find("the lease of node .* has expired")) for node in quorum.nodes.values())
     crowd.freeze()
     wait_for(lambda: not ephemeral_nodes(quorum), interval=1)
     crowd.popen.send_signal(signal.SIGCONT)
@@ -56,7 +88,7 @@ def measure(quorum: Quorum, count: int, seconds: float) -> None:
     assert crowd.wait() == 0, crowd
     wait_for(lambda: not ephemeral_nodes(quorum), "all registrations end", interval=1)
     print(f"| {count:,} | {100 * cpu / seconds:.1f}% | {traffic / seconds / 1000:,.0f} kB/s | {records / seconds:.1f} "
-          f"| {recovery_s:.1f} s |", flush=True)
+          f"| {start_s:.1f} s | {expiries} | {recovery_s:.1f} s |", flush=True)
 
 
 def main() -> None:
@@ -64,11 +96,15 @@ def main() -> None:
     parser.add_argument("bin_dir", type=Path)
     parser.add_argument("--nodes", nargs="+", type=int, default=[100, 1000])
     parser.add_argument("--seconds", type=float, default=18)
+    parser.add_argument("--cores", type=float, help="limit each controller to this part of a core")
     args = parser.parse_args()
-    print("| Nodes | CPU | Client traffic | Records per second, 2 without nodes | Open and even after a pause |")
-    print("|---|---|---|---|---|")
+    print("| Nodes | CPU | Client traffic | Records per second, 2 without nodes | Open and even after the start "
+          "| Expired leases | Open and even after a pause |")
+    print("|---|---|---|---|---|---|---|")
     for count in args.nodes:
-        with Quorum(args.bin_dir) as quorum:
+        with Quorum(args.bin_dir) as quorum, contextlib.ExitStack() as limits:
+            for node in quorum.nodes.values() if args.cores else ():
+                limits.enter_context(throttled(node, args.cores))
             measure(quorum, count, args.seconds)
 
 
