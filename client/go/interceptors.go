@@ -3,6 +3,7 @@ package kvorum
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -42,11 +43,11 @@ func (r *Router) UnaryInterceptor(keyOf KeyFunc) grpc.UnaryClientInterceptor {
 		for refusals := 0; ; refusals++ {
 			var trailer metadata.MD
 			err := invoke(ctx, method, request, reply, conn, append(slices.Clip(options), grpc.Trailer(&trailer))...)
-			if status.Code(err) != codes.Unavailable || len(trailer[refusedTrailer]) == 0 {
+			if err == nil || len(trailer[refusedTrailer]) == 0 {
 				return err
 			}
 			if r.awaitChange(ctx, retryPause(refusals, maxRefusalPause)); ctx.Err() != nil {
-				return status.Errorf(status.FromContextError(ctx.Err()).Code(), "%v; the last attempt: %v", ctx.Err(), err)
+				return status.FromContextError(fmt.Errorf("%w; the last attempt: %v", ctx.Err(), err)).Err()
 			}
 		}
 	}
