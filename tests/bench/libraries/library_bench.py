@@ -80,7 +80,7 @@ def start_oxia(box: Sandbox, program: str) -> str:
     box.spawn(program, "coordinator", f"--cconfig={folder}/cluster.yaml", f"--metrics-addr={box.free_address()}",
               f"--public-addr={box.free_address()}", f"--internal-addr={box.free_address()}",
               "--metadata=file", cwd=folder).expect("Elected new leader")
-    return servers[0]["public"]
+    return str(servers[0]["public"])
 
 
 def start_contenders(box: Sandbox, options: argparse.Namespace) -> list[Contender]:
