@@ -12,7 +12,7 @@ import sys
 from collections.abc import Iterator
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-FOLDERS = ("server", "storage", "client")
+FOLDERS = ("server", "storage", "client", "tests/sim/services")  # the last one models nodes and their witnesses
 
 COMMENT = re.compile(r"//[^\n]*|/\*.*?\*/", re.DOTALL)
 USE = re.compile(r"\bKVORUM_MUTANT\b")
