@@ -167,7 +167,8 @@ def main() -> None:
     parser.add_argument("address", help="listen on this HOST:PORT, which other nodes must be able to reach")
     parser.add_argument("--topic", default="shards", help="serve this exclusive topic")
     parser.add_argument("--name", default="", help="show this name to operators instead of the host's")
-    parser.add_argument("--capacity", metavar="N", type=float, default=0, help="set the size relative to other nodes")
+    parser.add_argument("--capacity", metavar="N", type=float, default=os.environ.get("CAPACITY", "0"),
+                        help="set the size relative to other nodes; the default is $CAPACITY")
     parser.add_argument("--witness", metavar="PATH", help="connect to `kvorumctl node witness PATH`")
     parser.add_argument("--endpoints", default=os.environ.get("KVORUM_ENDPOINTS", "localhost:7400"))
     parser.add_argument("--tls-directory", default=os.environ.get("KVORUM_TLS_DIRECTORY"))

@@ -58,13 +58,13 @@ spec:
           image: visits
           imagePullPolicy: IfNotPresent
           # The program must add the brackets if this is an IPv6 address.
-          args: ["$(POD_IP):8080", "--witness=/run/kvorum/witness.sock", "--capacity=$(MILLICORES)"]
+          args: ["$(POD_IP):8080", "--witness=/run/kvorum/witness.sock"]
           env:
             - name: POD_IP
               valueFrom:
                 fieldRef: {fieldPath: status.podIP}
             # A pod with twice the CPU request gets twice the share.
-            - name: MILLICORES
+            - name: CAPACITY
               valueFrom:
                 resourceFieldRef: {resource: requests.cpu, divisor: 1m}
             - {name: KVORUM_ENDPOINTS, value: "kvorum-0.kvorum:7400,kvorum-1.kvorum:7400,kvorum-2.kvorum:7400"}
