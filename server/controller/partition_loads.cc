@@ -106,4 +106,18 @@ std::vector<double> PartitionLoads::RatesOf(const Topic& topic) const {
   return rates;
 }
 
+double PartitionLoads::ConfidenceIn(const Topic& topic) const {
+  double total = 0;
+  int count = 0;
+  if (const auto found = averages_.find(topic.id); found != averages_.end()) {
+    for (const Average& average : found->second) {
+      if (average.coverage >= kSufficientCoverage) {
+        total += average.coverage;
+        ++count;
+      }
+    }
+  }
+  return count == 0 ? 1 : total / count;
+}
+
 }  // namespace kvorum::controller

@@ -20,6 +20,8 @@ class PartitionLoads {
 
   // Returns the rate of each partition. One that is not known yet is the mean of the others.
   std::vector<double> RatesOf(const Topic& topic) const;
+  // Returns the mean coverage of the known rates, or 1 if there are none.
+  double ConfidenceIn(const Topic& topic) const;
 
  private:
   // An exponentially weighted average. Dividing by `coverage` corrects for a short history.

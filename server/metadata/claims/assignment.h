@@ -22,6 +22,7 @@ using DeclinedPartitions = std::map<BrokerId, std::set<int32_t>>;
 struct LoadHints {
   std::vector<double> rates;  // by partition, per second
   MoveBudget budget;
+  double confidence = 1;  // in the rates; below 1 while they rest on few reports
 };
 
 // The leader's soft state that affects the assignment of one topic.

@@ -104,10 +104,11 @@ void OwnerPlanner::LevelByLoad() {
   if (hints_.delays_levelling) {
     return;
   }
+  // Otherwise the noise in a new leader's estimates would move partitions after each failover.
+  const double tolerance = kUseTolerance / hints_.load->confidence;
   for (Share* to = FindReceiver(); to != nullptr && !by_use.empty(); to = FindReceiver()) {
     Share& from = shares_.at(by_use.extract(std::prev(by_use.end())).value().second);
-    if (from.Use() <= 1 + kUseTolerance &&
-        (from.Use() <= to->Use() || to->Use() >= 1 - kUseTolerance)) {
+    if (from.Use() <= 1 + tolerance && (from.Use() <= to->Use() || to->Use() >= 1 - tolerance)) {
       break;
     }
     const std::optional<std::pair<MoveCost, int32_t>> move = FindBestMove(from, *to);
