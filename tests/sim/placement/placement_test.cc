@@ -26,7 +26,9 @@ PlacementWorld::Figures MeasurePlacement(PlacementSetup setup, int seed_count) {
     mean.longest_round_ms = std::max(mean.longest_round_ms, figures.longest_round_ms);
     if (setup.drift == 0) {
       world.FailOver();
-      EXPECT_EQ(world.Run(std::chrono::minutes(2)).moved_percent, 0) << "seed " << setup.seed;
+      EXPECT_EQ(world.Run(std::chrono::minutes(1)).moved_percent, 0) << "seed " << setup.seed;
+      // The first estimates are noisy, but must not move more than later ones may.
+      EXPECT_LE(world.Run(std::chrono::minutes(2)).moved_percent, 0.1) << "seed " << setup.seed;
     }
   }
   fmt::print(

@@ -19,7 +19,10 @@ namespace {
 
 constexpr char kPlacedTopic[] = "shards";
 constexpr int kStepSeconds = 10;
-constexpr double kNoise = 0.3;
+// One step stands for the three renewals of a default lease, each of which has 30% noise.
+constexpr double kNoise = 0.3 / std::numbers::sqrt3;
+// In shares of a largest node. A far hotter partition would hide how even the other nodes are.
+constexpr double kHottestRate = 1.5;
 constexpr int kLargestCapacity = 4;
 
 int CapacityOf(int node) { return 1 << (node % 3); }
@@ -48,6 +51,10 @@ PlacementWorld::PlacementWorld(const PlacementSetup& setup)
   for (int number = 0; number < setup.node_count; ++number) {
     AddNode(number);
   }
+  const double limit = kHottestRate * kLargestCapacity * RateOfUnitCapacity();
+  for (double& rate : rates_) {
+    rate = std::min(rate, limit);
+  }
   CreateTopic();
 }
 
@@ -57,6 +64,14 @@ double PlacementWorld::DrawNormal() {
   };
   const double radius = std::sqrt(-2 * std::log(draw()));
   return radius * std::cos(2 * std::numbers::pi * draw());
+}
+
+double PlacementWorld::RateOfUnitCapacity() const {
+  double capacity = 0;
+  for (const Node& node : nodes_) {
+    capacity += node.request.capacity();
+  }
+  return std::accumulate(rates_.begin(), rates_.end(), 0.0) / capacity;
 }
 
 // --- the controller ---
@@ -173,13 +188,9 @@ void PlacementWorld::Step() {
 PlacementWorld::Figures PlacementWorld::Run(Duration time) {
   figures_ = {};
   const int64_t steps = time / std::chrono::seconds(kStepSeconds);
-  double capacity = 0;
-  for (const Node& node : nodes_) {
-    capacity += node.request.capacity();
-  }
   for (int64_t step = 0; step < steps; ++step) {
     Step();
-    const double level = std::accumulate(rates_.begin(), rates_.end(), 0.0) / capacity;
+    const double level = RateOfUnitCapacity();
     double peak = 0;
     for (const Node& node : nodes_) {
       double load = 0;

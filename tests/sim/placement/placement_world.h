@@ -54,6 +54,7 @@ class PlacementWorld : private controller::LogAppender {
   void CreateTopic();
   void AddNode(int number);
   double DrawNormal();
+  double RateOfUnitCapacity() const;
   // Returns true if the node has more to report.
   bool Renew(Node& node);
   void Step();
