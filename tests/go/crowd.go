@@ -29,10 +29,12 @@ func main() {
 	defer stop()
 	var open atomic.Int64
 	results := make(chan error)
-	for range count {
+	for number := range count {
 		client, err := kvorum.New(kvorum.Config{Endpoints: os.Args[1]})
 		check(err)
-		node, err := client.NewNode(kvorum.NodeConfig{Address: "127.0.0.1:1", Topics: []string{"crowd"}})
+		// With equal addresses, each registration would count as a crash of the previous node.
+		address := fmt.Sprintf("127.0.0.1:%d", number+1)
+		node, err := client.NewNode(kvorum.NodeConfig{Address: address, Topics: []string{"crowd"}})
 		check(err)
 		go func() {
 			results <- node.Serve(ctx, func(_ context.Context, shard *kvorum.Shard) error {

@@ -96,15 +96,15 @@ def main() -> None:
     parser.add_argument("bin_dir", type=Path)
     parser.add_argument("--nodes", nargs="+", type=int, default=[100, 1000])
     parser.add_argument("--seconds", type=float, default=18)
-    parser.add_argument("--cores", type=float, help="limit each controller to this part of a core")
+    parser.add_argument("--cores", type=float, help="limit the leader to this part of a core")
     args = parser.parse_args()
     print("| Nodes | CPU | Client traffic | Records per second, 2 without nodes | Open and even after the start "
           "| Expired leases | Open and even after a pause |")
     print("|---|---|---|---|---|---|---|")
     for count in args.nodes:
         with Quorum(args.bin_dir) as quorum, contextlib.ExitStack() as limits:
-            for node in quorum.nodes.values() if args.cores else ():
-                limits.enter_context(throttled(node, args.cores))
+            if args.cores:
+                limits.enter_context(throttled(quorum.nodes[quorum.leader()], args.cores))
             measure(quorum, count, args.seconds)
 
 
