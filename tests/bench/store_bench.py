@@ -56,14 +56,15 @@ class Server:
         raise NotImplementedError
 
     def wait_until_it_serves(self) -> None:
-        with grpc.insecure_channel(self.address, OPTIONS) as channel:
-            def serves() -> bool:
+        def serves() -> bool:
+            # A channel that has failed can take 5 s to notice the server, so each attempt has its own.
+            with grpc.insecure_channel(self.address, OPTIONS) as channel:
                 try:
                     channel.unary_unary(self.get_path)(self.get(b"key/00000000"), timeout=5)
                 except grpc.RpcError as error:
                     return bool(error.code() == grpc.StatusCode.NOT_FOUND)
-                return True
-            wait_for(serves, f"{self.name} serves", timeout=900)
+            return True
+        wait_for(serves, f"{self.name} serves", timeout=900)
 
     def cpu_seconds(self) -> float:
         fields = Path(f"/proc/{self.process.popen.pid}/stat").read_text().rsplit(")", 1)[1].split()
