@@ -20,16 +20,7 @@ OwnerPlanner::OwnerPlanner(const Topic& topic, const ActiveBrokers& active,
       image_(active.image),
       hints_(hints),
       parked_(ParkedByOperator(image_, topic)),
-      owners_(static_cast<size_t>(topic.partition_count()), kNoOwner),
-      claims_(owners_.size()) {
-  const auto& all = image_.claims().by_partition;
-  const std::string_view name = *topic.name;
-  for (auto next = all.lower_bound(std::pair(name, int32_t{0}));
-       next != all.end() && next->key.first == name && next->key.second < topic.partition_count();
-       ++next) {
-    claims_[next->key.second] = next->value.get();
-  }
-}
+      owners_(static_cast<size_t>(topic.partition_count()), kNoOwner) {}
 
 Assignment OwnerPlanner::Plan() && {
   FindNodes();
@@ -78,11 +69,10 @@ Assignment OwnerPlanner::Plan() && {
 void OwnerPlanner::FindNodes() {
   Rank best = Rank::kUnavailable;
   for (const auto& [epoch, lease] : image_.claims().leases) {
-    const Broker* broker = holders_[epoch.value()] = FindHolder(image_, *lease);
-    if (broker != nullptr && Serves(*lease, topic_) && !broker->in_controlled_shutdown) {
-      Share& share = shares_[broker->id] = MakeShare(*broker, *lease);
-      shares_by_id_[broker->id.value()] = &share;
-      best = std::min(best, share.rank);
+    const Broker* broker = Serves(*lease, topic_) ? FindHolder(image_, *lease) : nullptr;
+    if (broker != nullptr && !broker->in_controlled_shutdown) {
+      shares_[broker->id] = MakeShare(*broker, *lease);
+      best = std::min(best, shares_[broker->id].rank);
     }
   }
   const bool may_assign = best != Rank::kUnavailable && !MustWaitForNodes();
@@ -122,18 +112,19 @@ OwnerPlanner::Share OwnerPlanner::MakeShare(const Broker& broker, const v1::Leas
 }
 
 OwnerPlanner::Share* OwnerPlanner::FindShare(BrokerId id) {
-  const auto found = shares_by_id_.find(id.value());
-  return found == shares_by_id_.end() ? nullptr : found->second;
+  const auto found = shares_.find(id);
+  return found == shares_.end() ? nullptr : &found->second;
 }
 
 // Returns the registered node that holds `claim` on this topic, or null.
 const Broker* OwnerPlanner::FindClaimant(const Claim* claim) const {
-  return claim == nullptr || claim->topic_id != topic_.id ? nullptr
-                                                          : holders_.at(claim->lease.value());
+  return claim == nullptr || claim->topic_id != topic_.id
+             ? nullptr
+             : FindHolder(image_, *image_.claims().FindLease(claim->lease));
 }
 
 bool OwnerPlanner::IsLedByClaimant(int32_t index, const Partition& partition) const {
-  const Broker* claimant = FindClaimant(claims_[index]);
+  const Broker* claimant = FindClaimant(image_.claims().Find(*topic_.name, index));
   return claimant != nullptr && claimant->id == partition.leader &&
          !claimant->in_controlled_shutdown;
 }
@@ -142,7 +133,7 @@ bool OwnerPlanner::IsLedByClaimant(int32_t index, const Partition& partition) co
 
 // Leaves a partition with its planned or its current owner. Returns false if neither qualifies.
 bool OwnerPlanner::KeepInPlace(int32_t index, const Partition& partition) {
-  const Claim* claim = claims_[index];
+  const Claim* claim = image_.claims().Find(*topic_.name, index);
   const Broker* claimant = FindClaimant(claim);
   Share* holder = claimant == nullptr ? nullptr : FindShare(claimant->id);
   const bool may_stay = holder != nullptr && !holder->is_leaving &&
@@ -309,7 +300,7 @@ MoveCause OwnerPlanner::CauseOfLeaving(int32_t index, BrokerId from) {
   }
   const Share* share = FindShare(from);
   if (share == nullptr) {
-    const Claim* claim = claims_[index];
+    const Claim* claim = image_.claims().Find(*topic_.name, index);
     const bool has_restarted = claim != nullptr && FindClaimant(claim) == nullptr &&
                                image_.brokers().Find(from) != nullptr;
     return has_restarted || hints_.expired.contains(from) ? MoveCause::kCrash : MoveCause::kStop;

@@ -5,7 +5,6 @@
 #include <set>
 #include <string_view>
 #include <tuple>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -142,10 +141,6 @@ class OwnerPlanner {
   double total_capacity_ = 0;       // of the takers and the reserves
   std::map<int32_t, MoveCause> causes_;
   std::map<BrokerId, Share> shares_;
-  // These three only speed up lookups, of which a plan makes several for each partition.
-  std::vector<const Claim*> claims_;  // by partition; null if it has none
-  std::unordered_map<int32_t, Share*> shares_by_id_;
-  std::unordered_map<int64_t, const Broker*> holders_;  // by lease; null if it is not registered
   Shares takers_;
   Shares reserves_;
   // The moves whose target is not ready, by their target and their owner.
