@@ -2,8 +2,8 @@
 # Builds the release artifacts: the archive, Debian packages, the image, checksums, and release notes
 # with the user-visible changes and the steps to upgrade and roll back.
 #   1. Set the version in CMakeLists.txt, client/java/{,pulsar/}pom.xml and deploy/helm/kvorum/Chart.yaml.
-#   2. git tag -a v0.4.0 --cleanup=whitespace -F FILE    FILE lists the changes, in Markdown
-#   3. deploy/release.sh [--without-image] [DIR]      at that tag; default: build/release-0.4.0
+#   2. git tag -a v0.5.0 --cleanup=whitespace -F FILE    FILE lists the changes, in Markdown
+#   3. deploy/release.sh [--without-image] [DIR]      at that tag; default: build/release-0.5.0
 set -euo pipefail
 caller_dir=$PWD
 cd "$(dirname "$0")/.."

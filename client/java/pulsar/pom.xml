@@ -4,7 +4,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>kvorum</groupId>
   <artifactId>kvorum-pulsar</artifactId>
-  <version>0.4.0</version>
+  <version>0.5.0</version>
   <description>A metadata store for Apache Pulsar and its bookies, on Kvorum</description>
   <licenses>
     <license><name>Apache-2.0</name></license>
