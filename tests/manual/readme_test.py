@@ -10,6 +10,7 @@ import re
 import shutil
 import signal
 import urllib.request
+from pathlib import Path
 
 from harness import TOP, USER_ENVIRONMENT, Sandbox, say, wait_for
 from terminal import Terminal, copy_clients
@@ -29,6 +30,12 @@ def start_quickstart(box: Sandbox, command: str) -> None:
     assert b"<title>" in browser.open(re.findall(r"<(http://127\.0\.0\.1.*?)>", README)[0], timeout=60).read()
 
 
+def run_example(terminal: Terminal, file: Path, program: str) -> None:
+    """Runs a Python program, which must print what its `# prints` comments say."""
+    file.write_text(program)
+    terminal.paste(f"python3 {file.name}", " ".join(re.findall(r"# prints (.*)", program)))
+
+
 def wait_for_owners(terminal: Terminal, nodes: int) -> None:
     def has_equal_shares() -> bool:
         owners = re.findall(r"^ *\d+ +(\S.*?) +open ", terminal.paste("kvorumctl topic get shards"), re.MULTILINE)
@@ -43,22 +50,22 @@ def main() -> None:
     assert tests.startswith("tests/run.sh "), tests
     with Sandbox() as box:
         start_quickstart(box, quickstart)
-        clone, nodes = copy_clients(box), 0
+        clone = copy_clients(box)
         (clone / "build").mkdir()
         (clone / "build/quick").symlink_to(TOP / "build/quick")
-        terminal = Terminal(box, clone, PATH=PATH, GOFLAGS="-buildvcs=false -trimpath -race")  # as cached by tests/go
+        terminal = Terminal(box, clone, PATH=PATH)
         for language, text in blocks:
             if language == "bash":
                 assert all(line in MANUAL for line in text.splitlines()), f"the manual lacks a line of:\n{text}"
+            elif language == "python" and "# prints " in text:
+                run_example(terminal, clone / "example.py", text)
             elif language == "python":
                 (clone / re.findall(r"Save this as `(.*?)`", README)[0]).write_text(text)
-            elif text.startswith("go ") and not shutil.which("go"):
-                print("skipped: the third node needs Go")
             else:
                 terminal.paste(text)
-                if added := text.count(" localhost:808"):
-                    wait_for_owners(terminal, nodes := nodes + added)
-        assert nodes >= 2 and len(set(terminal.shell.find(r"serving (\d+)"))) == 12, terminal.shell
+        terminal.paste("kvorumctl entry get config/color", "green")
+        wait_for_owners(terminal, 2)
+        wait_for(lambda: len(set(terminal.shell.find(r"serving (\d+)"))) == 12, terminal.shell, timeout=60)
         terminal.paste(re.findall(r"`(kill .*?)`", README)[0] + "; wait")
         wait_for_owners(terminal, 0)
 

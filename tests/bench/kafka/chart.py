@@ -12,7 +12,8 @@ BAR_LEFT, BAR_WIDTH, BAR_HEIGHT = 80, 480, 14
 # The chart has its own background, because the theme of a page can differ from that of the browser.
 STYLE = """
 text { font: 13px -apple-system, "Segoe UI", Helvetica, Arial, sans-serif; fill: #1f2328 }
-.card { fill: #fff; stroke: #d0d7de } .kraft { fill: #8c959f } .kvorum { fill: #0969da }
+.card { fill: #fff; stroke: #d0d7de } .kraft, .etcd { fill: #8c959f } .oxia { fill: #d4a72c }
+.kvorum { fill: #0969da }
 .heading { font-size: 18px; font-weight: 600 } .title { font-size: 14px; font-weight: 600 } .faint { fill: #59636e }
 .ratio { font-size: 22px; font-weight: 600; text-anchor: end }
 @media (prefers-color-scheme: dark) {
