@@ -4,6 +4,7 @@
 #   1. Set the version in CMakeLists.txt, client/java/{,pulsar/}pom.xml and deploy/helm/kvorum/Chart.yaml.
 #   2. git tag -a v0.5.0 --cleanup=whitespace -F FILE    FILE lists the changes, in Markdown
 #   3. deploy/release.sh [--without-image] [DIR]      at that tag; default: build/release-0.5.0
+#   4. git push origin v0.5.0 client/go/v0.5.0        step 3 creates the second tag, for the Go module
 set -euo pipefail
 caller_dir=$PWD
 cd "$(dirname "$0")/.."
@@ -20,7 +21,7 @@ if [[ ${1-} == --without-image ]]; then
     shift
 fi
 [[ ${1-} != -* ]] || {
-    sed -n '2,6s/^# \{0,1\}//p' "$0" >&2
+    sed -n '2,7s/^# \{0,1\}//p' "$0" >&2
     exit 2
 }
 
@@ -31,6 +32,11 @@ tag=v$version
 [[ $(git rev-parse "$tag^{commit}") == "$(git rev-parse HEAD)" ]] ||
     fail "this is not a checkout of $tag: git switch --detach $tag"
 [[ -z $(git status --porcelain) ]] || fail "files differ from $tag: git status"
+# Go finds the versions of a module in a subfolder only by tags that begin with that folder.
+go_tag=client/go/$tag
+go_commit=$(git rev-parse --quiet --verify "refs/tags/$go_tag^{commit}" || true)
+[[ -z $go_commit || $go_commit == "$(git rev-parse HEAD)" ]] ||
+    fail "$go_tag is not at the commit of $tag. If it was never pushed, run: git tag -d $go_tag"
 engine=podman
 command -v podman >/dev/null || engine=docker
 ((!with_image)) || "$engine" info >/dev/null 2>&1 ||
@@ -75,6 +81,8 @@ page() {
 }
 page >"$out"/README.md
 (cd "$out" && sha256sum -- *.deb *.tar.gz README.md >SHA256SUMS)
+[[ -n $go_commit ]] || git tag --no-sign "$go_tag"
 echo
 echo "$out:"
 (cd "$out" && du -h -- *)
+echo "Publish both tags: git push origin $tag $go_tag"

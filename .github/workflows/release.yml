@@ -1,4 +1,4 @@
-# Tests a tag, builds its artifacts, and publishes them as a GitHub release.
+# Tests a tag, builds its artifacts, publishes them as a GitHub release, and tags the Go module.
 name: Release
 
 on:
@@ -53,3 +53,14 @@ jobs:
           name: kvorum-${{ github.ref_name }}
       - run: sha256sum --check SHA256SUMS
       - run: gh release create "$GITHUB_REF_NAME" --verify-tag --title "Kvorum ${GITHUB_REF_NAME#v}" --notes-file README.md ./*
+
+  # The push changes nothing if the tag of deploy/release.sh was already pushed, and fails if that tag is at another commit.
+  tag-go-module:
+    needs: publish
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v7
+      - run: git push origin "HEAD:refs/tags/client/go/$GITHUB_REF_NAME"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks that deploy/release.sh builds a release only from a clean checkout of its tag.
+# Checks that deploy/release.sh builds a release only from a clean checkout of its tag, and tags the Go module.
 set -euo pipefail
 source=$(cd "$(dirname "$0")/../.." && pwd)
 work=$(mktemp -d)
@@ -35,3 +35,26 @@ git commit -qm second
 refuses "not a checkout of v$version"
 git switch -q --detach "v$version"
 refuses conda.sh # the checks pass, but this checkout has nothing to build
+[[ -z $(git tag --list 'client/*') ]] # a failed release tags nothing
+
+# Replace the builds with scripts that create empty files.
+mkdir -p docs/operations
+echo '# Upgrade' >docs/operations/upgrade.md
+cat >deploy/archive.sh <<'END'
+#!/bin/sh
+mkdir -p "$1" && touch "$1/kvorum.deb" "$1/kvorum.tar.gz" && echo "$1/kvorum.tar.gz"
+END
+echo '#!/bin/sh' | tee deploy/conda.sh >deploy/packages.sh
+chmod +x deploy/*.sh
+git add .
+git commit -qm third
+git tag -fam 'What is new' "v$version" >/dev/null
+go_tag=client/go/v$version
+git tag "$go_tag" HEAD^
+refuses "$go_tag is not at the commit of v$version"
+git tag -d "$go_tag" >/dev/null
+for _ in creates-the-tag keeps-it; do
+    deploy/release.sh --without-image >/dev/null
+    [[ $(git rev-parse "$go_tag") == "$(git rev-parse HEAD)" ]]
+    rm -r build
+done
