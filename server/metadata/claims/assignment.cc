@@ -24,12 +24,13 @@ OwnerPlanner::OwnerPlanner(const Topic& topic, const ActiveBrokers& active,
 
 Assignment OwnerPlanner::Plan() && {
   FindNodes();
+  FindTenures();
   FindWeights();
   const bool has_standbys = hints_.reports.standbys().HasAny(topic_.id);
   std::vector<int32_t> orphans;
   std::vector<int32_t> suspects;
   for (const auto& [index, partition] : topic_.partitions) {
-    if (Share* counted = FindShare(partition.replicas.back())) {
+    if (Share* counted = FindShare(partition.replicas.back(), tenures_[index].holder)) {
       --counted->count_elsewhere;
     }
     if (parked_.contains(index)) {
@@ -111,20 +112,40 @@ OwnerPlanner::Share OwnerPlanner::MakeShare(const Broker& broker, const v1::Leas
   return share;
 }
 
-OwnerPlanner::Share* OwnerPlanner::FindShare(BrokerId id) {
+// `likely` saves the search if it is the result.
+OwnerPlanner::Share* OwnerPlanner::FindShare(BrokerId id, Share* likely) {
+  if (likely != nullptr && likely->id == id) {
+    return likely;
+  }
   const auto found = shares_.find(id);
   return found == shares_.end() ? nullptr : &found->second;
 }
 
-// Returns the registered node that holds `claim` on this topic, or null.
-const Broker* OwnerPlanner::FindClaimant(const Claim* claim) const {
-  return claim == nullptr || claim->topic_id != topic_.id
-             ? nullptr
-             : FindHolder(image_, *image_.claims().FindLease(claim->lease));
+// Reads the claims in one pass, because searches for them would take most of the time of a plan.
+void OwnerPlanner::FindTenures() {
+  std::vector<BrokerEpoch> epochs;  // in ascending order
+  std::vector<Tenure> of_lease;
+  for (const auto& [epoch, lease] : image_.claims().leases) {
+    const Broker* broker = FindHolder(image_, *lease);
+    epochs.push_back(epoch);
+    of_lease.push_back({nullptr, broker, broker == nullptr ? nullptr : FindShare(broker->id)});
+  }
+  tenures_.resize(owners_.size());
+  const std::string_view name = *topic_.name;
+  const auto& claims = image_.claims().by_partition;
+  for (auto next = claims.lower_bound(std::pair(name, int32_t{0}));
+       next != claims.end() && next->key < std::pair(name, topic_.partition_count()); ++next) {
+    const Claim& claim = *next->value;
+    Tenure& tenure = tenures_[claim.partition];
+    if (claim.topic_id == topic_.id) {
+      tenure = of_lease[std::ranges::lower_bound(epochs, claim.lease) - epochs.begin()];
+    }
+    tenure.claim = &claim;
+  }
 }
 
 bool OwnerPlanner::IsLedByClaimant(int32_t index, const Partition& partition) const {
-  const Broker* claimant = FindClaimant(image_.claims().Find(*topic_.name, index));
+  const Broker* claimant = tenures_[index].claimant;
   return claimant != nullptr && claimant->id == partition.leader &&
          !claimant->in_controlled_shutdown;
 }
@@ -133,9 +154,7 @@ bool OwnerPlanner::IsLedByClaimant(int32_t index, const Partition& partition) co
 
 // Leaves a partition with its planned or its current owner. Returns false if neither qualifies.
 bool OwnerPlanner::KeepInPlace(int32_t index, const Partition& partition) {
-  const Claim* claim = image_.claims().Find(*topic_.name, index);
-  const Broker* claimant = FindClaimant(claim);
-  Share* holder = claimant == nullptr ? nullptr : FindShare(claimant->id);
+  const auto [claim, claimant, holder] = tenures_[index];
   const bool may_stay = holder != nullptr && !holder->is_leaving &&
                         (partition.leader == holder->id || claimant->is_active());
   const NodeReport* report = may_stay ? holder->report : nullptr;
@@ -145,7 +164,7 @@ bool OwnerPlanner::KeepInPlace(int32_t index, const Partition& partition) {
   const bool is_blocked = report != nullptr && report->is_blocked;
   bool is_pinned = is_opening ? report->stalled_tokens.contains(claim->token) : is_blocked;
   KVORUM_MUTANT(StalledClaimMoves, is_pinned = false);
-  Share* planned = FindShare(PlannedOwner(partition));
+  Share* planned = FindShare(PlannedOwner(partition), holder);
   if (is_pinned) {
     Add(index, *holder, std::nullopt);
   } else if (planned != nullptr && planned != holder &&
@@ -300,8 +319,8 @@ MoveCause OwnerPlanner::CauseOfLeaving(int32_t index, BrokerId from) {
   }
   const Share* share = FindShare(from);
   if (share == nullptr) {
-    const Claim* claim = image_.claims().Find(*topic_.name, index);
-    const bool has_restarted = claim != nullptr && FindClaimant(claim) == nullptr &&
+    const Tenure& tenure = tenures_[index];
+    const bool has_restarted = tenure.claim != nullptr && tenure.claimant == nullptr &&
                                image_.brokers().Find(from) != nullptr;
     return has_restarted || hints_.expired.contains(from) ? MoveCause::kCrash : MoveCause::kStop;
   }

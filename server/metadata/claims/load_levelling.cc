@@ -52,7 +52,8 @@ void OwnerPlanner::FindFairWeights(const std::vector<int32_t>& orphans) {
   if (hints_.load.has_value()) {
     std::vector<int32_t> partitions = orphans;
     for (int32_t index = 0; index < topic_.partition_count(); ++index) {
-      if (const Share* owner = FindShare(owners_[index]); owner != nullptr && owner->takes) {
+      const Share* owner = FindShare(owners_[index], tenures_[index].holder);
+      if (owner != nullptr && owner->takes) {
         partitions.push_back(index);
       }
     }
@@ -74,18 +75,22 @@ double OwnerPlanner::LevelWithoutOversized(std::vector<int32_t> partitions,
   }
   double capacity = std::accumulate(capacities.begin(), capacities.end(), 0.0);
   const ptrdiff_t count = std::min(std::ssize(partitions), std::ssize(capacities));
-  std::ranges::partial_sort(partitions, partitions.begin() + count, std::greater<>(), weight_of);
+  // The loop below usually ends at the first partition, so a heap is cheaper than sorting.
+  const auto order = [this](int32_t index) { return std::pair(weights_[index], -index); };
+  std::ranges::make_heap(partitions, {}, order);
   std::ranges::sort(capacities, std::greater<>());
   const double whole_level = weight / capacity;
   for (ptrdiff_t i = 0; i + 1 < count; ++i) {
-    const double heaviest = weight_of(partitions[i]);
+    const double heaviest = weight_of(partitions.front());
     if (heaviest <= capacities[i] * weight / capacity) {
       break;
     }
     // With more nodes than partitions, ordinary ones exceed a share too. They are not reported.
     if (heaviest > (1 + kUseTolerance) * std::max(capacities[i] * whole_level, 1.0 * kMeanWeight)) {
-      result_.oversized.push_back(partitions[i]);
+      result_.oversized.push_back(partitions.front());
     }
+    std::ranges::pop_heap(partitions, {}, order);
+    partitions.pop_back();
     weight -= heaviest;
     capacity -= capacities[i];
   }

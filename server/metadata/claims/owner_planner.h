@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/btree_set.h"
 #include "server/metadata/claims/assignment.h"
 #include "server/metadata/claims/failure_rules.h"
 
@@ -58,7 +59,7 @@ class OwnerPlanner {
     int32_t count_elsewhere = 0;  // in other topics
     int32_t broken_count = 0;
     // Indexes are negated, because a node opens and prepares its highest partitions last.
-    std::set<std::pair<MoveCost, int32_t>> movable = {};
+    absl::btree_set<std::pair<MoveCost, int32_t>> movable = {};
     // Its open partitions by their crashes, which it could give to a node that serves nothing.
     std::vector<std::pair<int, int32_t>> offers = {};
     std::vector<size_t> trial_sizes = {};  // of the suspects that it is trying
@@ -75,6 +76,12 @@ class OwnerPlanner {
     bool is_failing() const { return history != nullptr && history->is_failing(); }
   };
 
+  struct Tenure {
+    const Claim* claim = nullptr;      // it can be on a deleted topic of the same name
+    const Broker* claimant = nullptr;  // set if the claim is on this topic, and its node registered
+    Share* holder = nullptr;           // the claimant's share, if it has one
+  };
+
   struct SmallerShare {
     bool operator()(const Share* a, const Share* b) const {
       return std::tuple(a->excess(), a->count_elsewhere, a->id) <
@@ -87,8 +94,8 @@ class OwnerPlanner {
   void FindNodes();
   Share MakeShare(const Broker& broker, const v1::LeaseRecord& lease);
   bool IsDrained(BrokerId id) const;
-  Share* FindShare(BrokerId id);
-  const Broker* FindClaimant(const Claim* claim) const;
+  Share* FindShare(BrokerId id, Share* likely = nullptr);
+  void FindTenures();
   bool IsLedByClaimant(int32_t index, const Partition& partition) const;
   bool KeepInPlace(int32_t index, const Partition& partition);
   bool MayReceive(const Share& target, int32_t index, const Share* staying_owner) const;
@@ -138,6 +145,7 @@ class OwnerPlanner {
   const std::set<int32_t> parked_;  // by an operator
   std::vector<BrokerId> owners_;    // by partition
   std::vector<Weight> weights_;     // by partition
+  std::vector<Tenure> tenures_;     // by partition
   double total_capacity_ = 0;       // of the takers and the reserves
   std::map<int32_t, MoveCause> causes_;
   std::map<BrokerId, Share> shares_;

@@ -28,8 +28,7 @@ OwnerPlanner::Share* OwnerPlanner::FindStandby(int32_t index) {
 // Returns the standby if it is to own the partition, because no running node has the claim and no
 // other node is ready for it. Otherwise returns null.
 OwnerPlanner::Share* OwnerPlanner::FindHeir(int32_t index, const Partition& partition) {
-  const Broker* claimant = FindClaimant(image_.claims().Find(*topic_.name, index));
-  const Share* holder = claimant == nullptr ? nullptr : FindShare(claimant->id);
+  const auto [claim, claimant, holder] = tenures_[index];
   if (claimant != nullptr && (holder == nullptr || !holder->is_replaced())) {
     return nullptr;
   }
@@ -155,7 +154,7 @@ class OwnerPlanner::StandbyPlanner {
     std::vector<Slot> slots;
     const Topic& topic = owners_.topic_;
     for (int32_t index = 0; index < topic.partition_count(); ++index) {
-      const Claim* claim = owners_.image_.claims().Find(*topic.name, index);
+      const Claim* claim = owners_.tenures_[index].claim;
       const auto has_claim = [claim](const Node* node) {
         return node != nullptr && claim != nullptr && claim->lease == node->share->epoch();
       };
