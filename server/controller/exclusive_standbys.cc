@@ -35,7 +35,6 @@ void ExclusiveTopics::ReportStandbys(TimePoint now, const v1::LeaseRecord& lease
   if (!report.accepts_standbys || lease.stopping()) {
     return;
   }
-  auto& sets = *response.mutable_standby();
   for (const PartitionKey& key : reports_.standbys().OfLease(epoch)) {
     const Topic& topic = *image().topics().Find(key.topic_id);
     const Claim* claim = image().claims().Find(*topic.name, key.index);
@@ -43,11 +42,7 @@ void ExclusiveTopics::ReportStandbys(TimePoint now, const v1::LeaseRecord& lease
         (claim != nullptr && claim->lease == epoch) || !Serves(lease, topic)) {
       continue;
     }
-    if (sets.empty() || sets.rbegin()->topic() != *topic.name) {
-      sets.Add()->set_topic(*topic.name);
-      sets.rbegin()->set_partition_count(topic.partition_count());
-    }
-    sets.rbegin()->add_partition_indexes(key.index);
+    AddToPartitionSets(topic, key.index, *response.mutable_standby());
     if (report.prepared_standbys.contains(key)) {
       monitor_->NotePreparedStandby(now, key);
     }

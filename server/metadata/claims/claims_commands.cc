@@ -10,6 +10,7 @@
 #include "server/base/status_macros.h"
 #include "server/metadata/brokers/broker_fencing.h"
 #include "server/metadata/claims/hand_over.h"
+#include "server/metadata/claims/node_reports.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/sessions/locks.h"
 
@@ -297,12 +298,7 @@ class ClaimsUpdate {
       return;
     }
     ++incoming_count_;
-    PartitionSets& sets = *response_.mutable_incoming();
-    if (sets.empty() || sets.rbegin()->topic() != *topic.name) {
-      sets.Add()->set_topic(*topic.name);
-      sets.rbegin()->set_partition_count(topic.partition_count());
-    }
-    sets.rbegin()->add_partition_indexes(index);
+    AddToPartitionSets(topic, index, *response_.mutable_incoming());
   }
 
   const CommandContext& context_;

@@ -85,6 +85,15 @@ std::vector<PartitionKey> ResolvePartitions(
   return partitions;
 }
 
+void AddToPartitionSets(const Topic& topic, int32_t index,
+                        google::protobuf::RepeatedPtrField<v1::PartitionSet>& sets) {
+  if (sets.empty() || sets.rbegin()->topic() != *topic.name) {
+    sets.Add()->set_topic(*topic.name);
+    sets.rbegin()->set_partition_count(topic.partition_count());
+  }
+  sets.rbegin()->add_partition_indexes(index);
+}
+
 std::string NameOfNode(const MetadataImage& image, BrokerId id) {
   const Broker* broker = image.brokers().Find(id);
   return broker == nullptr || broker->name.empty() ? fmt::format("broker {}", id) : broker->name;

@@ -30,6 +30,10 @@ using RecentMoves = std::vector<v1::TopicPlacement::Move>;
 std::vector<PartitionKey> ResolvePartitions(
     const MetadataImage& image, const google::protobuf::RepeatedPtrField<v1::PartitionSet>& sets);
 
+// Appends a partition to `sets`. The partitions of one topic must be added in sequence.
+void AddToPartitionSets(const Topic& topic, int32_t index,
+                        google::protobuf::RepeatedPtrField<v1::PartitionSet>& sets);
+
 // Returns the name that operators see for a node, which is "broker ID" if it has none.
 std::string NameOfNode(const MetadataImage& image, BrokerId id);
 
