@@ -350,8 +350,7 @@ AssignmentHints ExclusiveTopics::TakeHints(TimePoint now, const Topic& topic) {
                         .expired = std::exchange(memory.expired, {})};
   if (settings.levels_by_load) {
     hints.delays_levelling |= now < memory.loads_known_at;
-    hints.load = {loads_.RatesOf(topic), std::move(memory.budget).value_or(MoveBudget(now)),
-                  loads_.ConfidenceIn(topic)};
+    hints.load = loads_.Estimate(topic, std::move(memory.budget).value_or(MoveBudget(now)));
     hints.load->budget.Refill(now, settings.moves_per_hour);
   }
   return hints;

@@ -87,37 +87,30 @@ PartitionRates PartitionLoads::Note(const MetadataImage& image,
   return rates;
 }
 
-std::vector<double> PartitionLoads::RatesOf(const Topic& topic) const {
-  std::vector<double> rates(static_cast<size_t>(topic.partition_count()));
+LoadHints PartitionLoads::Estimate(const Topic& topic, MoveBudget budget) const {
+  LoadHints hints{std::vector<double>(topic.partition_count()), std::move(budget)};
   const auto found = averages_.find(topic.id);
   if (found == averages_.end()) {
-    return rates;
+    return hints;
   }
   const auto is_known = [](const Average& one) { return one.coverage >= kSufficientCoverage; };
-  double total = 0;
+  double total_rate = 0;
+  double total_coverage = 0;
   int count = 0;
   for (const Average& average : found->second) {
-    total += is_known(average) ? average.rate() : 0;
-    count += is_known(average) ? 1 : 0;
-  }
-  std::ranges::transform(found->second, rates.begin(), [&](const Average& average) {
-    return is_known(average) ? average.rate() : total / std::max(count, 1);
-  });
-  return rates;
-}
-
-double PartitionLoads::ConfidenceIn(const Topic& topic) const {
-  double total = 0;
-  int count = 0;
-  if (const auto found = averages_.find(topic.id); found != averages_.end()) {
-    for (const Average& average : found->second) {
-      if (average.coverage >= kSufficientCoverage) {
-        total += average.coverage;
-        ++count;
-      }
+    if (is_known(average)) {
+      total_rate += average.rate();
+      total_coverage += average.coverage;
+      ++count;
     }
   }
-  return count == 0 ? 1 : total / count;
+  if (count > 0) {
+    hints.confidence = total_coverage / count;
+    std::ranges::transform(found->second, hints.rates.begin(), [&](const Average& average) {
+      return is_known(average) ? average.rate() : total_rate / count;
+    });
+  }
+  return hints;
 }
 
 }  // namespace kvorum::controller

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "kvorum/v1/broker.pb.h"
+#include "server/metadata/claims/assignment.h"
 #include "server/metadata/claims/node_reports.h"
 
 namespace kvorum::controller {
@@ -18,10 +19,9 @@ class PartitionLoads {
   void ForgetLease(BrokerEpoch lease) { readings_.erase(lease); }
   void ForgetTopic(const Uuid& topic_id) { averages_.erase(topic_id); }
 
-  // Returns the rate of each partition. One that is not known yet is the mean of the others.
-  std::vector<double> RatesOf(const Topic& topic) const;
-  // Returns the mean coverage of the known rates, or 1 if there are none.
-  double ConfidenceIn(const Topic& topic) const;
+  // Returns the rate of each partition, where one that is not known yet is the mean of the others.
+  // The confidence is the mean coverage of the known rates, or 1 if there are none.
+  LoadHints Estimate(const Topic& topic, MoveBudget budget) const;
 
  private:
   // An exponentially weighted average. Dividing by `coverage` corrects for a short history.
