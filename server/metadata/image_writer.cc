@@ -24,22 +24,39 @@ bool ImageCursor::Next(v1::MetadataRecord& record) {
   return is_there;
 }
 
+void ImageCursor::AppendNext(v1::MetadataRecord& scratch, std::string& payload) {
+  // Under load, requests are most of a small store's snapshot, and they are kept encoded.
+  const StoredRequest* request = audience_ == Audience::kControllers
+                                     ? std::get<RequestsCursor>(cursors_).NextOfSameHolder()
+                                     : nullptr;
+  if (request != nullptr) {
+    AppendCompletedRequest(request->encoded.view(), payload);
+  } else if (Next(scratch)) {
+    AppendRecord(scratch, payload);
+  }
+}
+
 ImageChunker::ImageChunker(std::shared_ptr<const MetadataImage> image, Audience audience,
                            size_t max_bytes)
-    : ImageChunker([cursor = ImageCursor(std::move(image), audience)](
-                       v1::MetadataRecord& record) mutable { return cursor.Next(record); },
-                   max_bytes) {}
+    : append_next_(
+          std::bind_front(&ImageCursor::AppendNext, ImageCursor(std::move(image), audience))),
+      max_bytes_(max_bytes) {
+  FillPending();
+}
 
 ImageChunker::ImageChunker(std::function<bool(v1::MetadataRecord&)> next, size_t max_bytes)
-    : next_(std::move(next)), max_bytes_(max_bytes) {
+    : append_next_([next = std::move(next)](v1::MetadataRecord& record, std::string& payload) {
+        if (next(record)) {
+          AppendRecord(record, payload);
+        }
+      }),
+      max_bytes_(max_bytes) {
   FillPending();
 }
 
 void ImageChunker::FillPending() {
   pending_.clear();
-  if (next_(record_)) {
-    AppendRecord(record_, pending_);
-  }
+  append_next_(record_, pending_);
 }
 
 std::optional<std::string> ImageChunker::Next() {

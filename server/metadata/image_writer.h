@@ -22,6 +22,8 @@ class ImageCursor {
 
   // Sets `record` to the next one; false at the end.
   bool Next(v1::MetadataRecord& record);
+  // Appends the next record to `payload`, unless there is none. It may overwrite `scratch`.
+  void AppendNext(v1::MetadataRecord& scratch, std::string& payload);
 
  private:
   template <typename Image>
@@ -49,7 +51,7 @@ class ImageChunker {
   // Encodes the next record into `pending_`, which is empty at the end.
   void FillPending();
 
-  std::function<bool(v1::MetadataRecord&)> next_;
+  std::function<void(v1::MetadataRecord&, std::string&)> append_next_;  // as in ImageCursor
   size_t max_bytes_;
   v1::MetadataRecord record_;  // kept for its memory
   std::string pending_;        // one encoded record that is in no chunk yet

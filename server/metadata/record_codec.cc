@@ -4,6 +4,7 @@
 #include <google/protobuf/io/coded_stream.h>
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include <optional>
 #include <type_traits>
@@ -259,6 +260,20 @@ void AppendRecord(const v1::MetadataRecord& record, std::string& payload) {
   payload.resize(begin + Out::VarintSize32(tag) + Out::VarintSize32(size) + size);
   uint8_t* to = Out::WriteTagToArray(tag, reinterpret_cast<uint8_t*>(&payload[begin]));
   std::ignore = record.SerializeWithCachedSizesToArray(Out::WriteVarint32ToArray(size, to));
+}
+
+void AppendCompletedRequest(std::string_view encoded, std::string& payload) {
+  using Out = google::protobuf::io::CodedOutputStream;
+  constexpr uint32_t kKindTag = v1::MetadataRecord::kCompletedRequest << 3 | kLengthDelimited;
+  const auto size = static_cast<uint32_t>(encoded.size());
+  const auto record_size =
+      static_cast<uint32_t>(Out::VarintSize32(kKindTag) + Out::VarintSize32(size) + size);
+  std::array<uint8_t, 2 * kRecordOverheadBytes> head;
+  uint8_t* end = head.data();
+  for (const uint32_t number : {kPrivateRecordsTag, record_size, kKindTag, size}) {
+    end = Out::WriteVarint32ToArray(number, end);
+  }
+  payload.append(reinterpret_cast<const char*>(head.data()), end - head.data()).append(encoded);
 }
 
 std::string EncodeRecords(const std::vector<v1::MetadataRecord>& records) {

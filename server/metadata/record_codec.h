@@ -30,6 +30,8 @@ absl::Status CheckFitsOneBatch(const std::vector<v1::MetadataRecord>& records,
 
 // Appends what `record` is in the bytes of a RecordBatchPayload.
 void AppendRecord(const v1::MetadataRecord& record, std::string& payload);
+// Does the same for a CompletedRequestRecord that is already encoded.
+void AppendCompletedRequest(std::string_view encoded, std::string& payload);
 
 // The payload of a data batch. Equal records give equal bytes.
 // REQUIRES: not empty; CheckFitsOneBatch of kMaxRecordsOfNewTopics; private ones (IsPrivate) last.

@@ -183,6 +183,15 @@ void RequestsImage::DropOwners() {
 
 RequestsCursor RequestsImage::Records() const { return RequestsCursor(*this); }
 
+const StoredRequest* RequestsCursor::NextOfSameHolder() {
+  if (next_request_ == decltype(next_request_)()) {
+    return nullptr;
+  }
+  const StoredRequest* request = &next_request_->value;
+  ++next_request_;
+  return request;
+}
+
 bool RequestsCursor::Next(v1::MetadataRecord& record) {
   while (next_request_ == decltype(next_request_)()) {
     if (next_holder_ == decltype(next_holder_)()) {
@@ -196,8 +205,7 @@ bool RequestsCursor::Next(v1::MetadataRecord& record) {
       return true;
     }
   }
-  DecodeInto(next_request_->value, *record.mutable_completed_request());
-  ++next_request_;
+  DecodeInto(*NextOfSameHolder(), *record.mutable_completed_request());
   return true;
 }
 

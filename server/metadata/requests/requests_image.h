@@ -82,6 +82,9 @@ class RequestsCursor {
 
   // Sets `record` to the next record. Returns false at the end.
   bool Next(v1::MetadataRecord& record);
+  // Takes the next record without decoding it, if it is a request of the last record's holder.
+  // Otherwise returns null.
+  const StoredRequest* NextOfSameHolder();
 
  private:
   decltype(RequestsImage::holders)::const_iterator next_holder_;

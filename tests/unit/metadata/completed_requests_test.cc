@@ -117,6 +117,18 @@ TEST_F(CompletedRequestsTest, OneRecordForgetsABoundedNumber) {
   EXPECT_EQ(requests().count, 1u);
 }
 
+TEST_F(CompletedRequestsTest, ASnapshotHasTheBytesThatEncodingEachRecordGives) {
+  for (int i = 0; i < 3; ++i) {
+    Complete();
+  }
+  std::string expected;
+  ImageCursor cursor(world_.shared_image(), Audience::kControllers);
+  for (v1::MetadataRecord record; cursor.Next(record);) {
+    AppendRecord(record, expected);
+  }
+  EXPECT_EQ(ImageChunker(world_.shared_image(), Audience::kControllers, 1 << 20).Next(), expected);
+}
+
 TEST_F(CompletedRequestsTest, NothingOfThemIsForSubscribers) {
   Complete();
   EXPECT_EQ(ImageChunker(world_.shared_image(), Audience::kSubscribers, 1'000).Next(),
