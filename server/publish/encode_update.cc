@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <memory>
+#include <string_view>
+#include <tuple>
 #include <utility>
 
 #include "server/base/check.h"
@@ -30,15 +32,14 @@ void PutTag(std::string& out, int field, size_t length) {
   out.append(reinterpret_cast<const char*>(bytes), static_cast<size_t>(end - bytes));
 }
 
-// Head of a MetadataUpdate whose field `field` is `message` followed by `payload_size` more bytes.
-std::string Wrap(int field, const std::string& message, size_t payload_size) {
-  const size_t length = message.size() + payload_size;
+// Returns the start of a MetadataUpdate whose field `field` has `length` bytes. It has the capacity
+// for the first `reserved` of them.
+std::string Wrap(int field, size_t length, size_t reserved) {
   const size_t field_size = 1 + CodedOutputStream::VarintSize64(length) + length;
   std::string head;
-  head.reserve(1 + CodedOutputStream::VarintSize64(field_size) + field_size - payload_size);
+  head.reserve(1 + CodedOutputStream::VarintSize64(field_size) + field_size - length + reserved);
   PutTag(head, v1::SubscribeResponse::kUpdatesFieldNumber, field_size);
   PutTag(head, field, length);
-  head.append(message);
   return head;
 }
 
@@ -47,7 +48,7 @@ EncodedUpdate MakeEncoded(std::string head, SharedBytes payload) {
 }
 
 // Cuts the wire form of a repeated field between its elements, at about `max_bytes` a part.
-std::vector<SharedBytes> SplitPayload(const std::string& payload, size_t max_bytes) {
+std::vector<SharedBytes> SplitPayload(std::string_view payload, size_t max_bytes) {
   std::vector<SharedBytes> parts;
   CodedInputStream in(reinterpret_cast<const uint8_t*>(payload.data()),
                       static_cast<int>(payload.size()));
@@ -70,14 +71,14 @@ std::vector<SharedBytes> SplitPayload(const std::string& payload, size_t max_byt
   return parts;
 }
 
-// The batch's own bytes, unless controllers keep a part of them for themselves.
-SharedBytes WithoutPrivate(const SharedBytes& payload) {
-  const size_t bytes = payload == nullptr ? 0 : PublicBytes(*payload);
-  if (bytes == 0) {
-    return nullptr;
-  }
-  return bytes == payload->size() ? payload
-                                  : std::make_shared<const std::string>(payload->substr(0, bytes));
+// Encodes `commit`, followed by the records in `copied` or in `shared`.
+EncodedUpdate EncodePart(const v1::Commit& commit, std::string_view copied, SharedBytes shared) {
+  const size_t own_size = commit.ByteSizeLong() + copied.size();
+  std::string head = Wrap(v1::MetadataUpdate::kCommitFieldNumber,
+                          own_size + (shared ? shared->size() : 0), own_size);
+  std::ignore = commit.AppendToString(&head);
+  head.append(copied);
+  return MakeEncoded(std::move(head), std::move(shared));
 }
 
 }  // namespace
@@ -110,24 +111,23 @@ std::vector<EncodedUpdate> EncodeCommit(const CommittedUpdate& update, uint64_t 
   v1::Commit commit;
   commit.set_from(update.from.value());
   *commit.mutable_to() = ToPosition({update.to, update.epoch}, generation);
-  std::vector<SharedBytes> payloads;
-  const SharedBytes payload = WithoutPrivate(update.payload);
-  if (payload && payload->size() + kMaxCommitHeadBytes > max_bytes) {
-    payloads = SplitPayload(*payload, max_bytes - std::min(max_bytes, kMaxCommitHeadBytes));
-  } else {
-    payloads.push_back(payload);
-  }
+  const std::string_view whole = update.payload ? std::string_view(*update.payload) : "";
+  const std::string_view records = whole.substr(0, PublicBytes(whole));
   std::vector<EncodedUpdate> parts;
-  parts.reserve(payloads.size());
+  if (records.empty() || records.size() + kMaxCommitHeadBytes <= max_bytes) {
+    // The batch's own bytes can be shared only if none of them are private.
+    parts.push_back(records.size() == whole.size() ? EncodePart(commit, {}, update.payload)
+                                                   : EncodePart(commit, records, nullptr));
+    return parts;
+  }
+  const std::vector<SharedBytes> payloads =
+      SplitPayload(records, max_bytes - std::min(max_bytes, kMaxCommitHeadBytes));
   for (size_t i = 0; i < payloads.size(); ++i) {
     if (payloads.size() > 1) {
       commit.set_part(static_cast<uint32_t>(i));
       commit.set_part_count(static_cast<uint32_t>(payloads.size()));
     }
-    parts.push_back(
-        MakeEncoded(Wrap(v1::MetadataUpdate::kCommitFieldNumber, commit.SerializeAsString(),
-                         payloads[i] ? payloads[i]->size() : 0),
-                    payloads[i]));
+    parts.push_back(EncodePart(commit, {}, payloads[i]));
   }
   return parts;
 }
@@ -172,7 +172,7 @@ std::vector<EncodedUpdate> EncodeFilteredCommit(v1::Commit commit, size_t max_by
 
 EncodedUpdate EncodeSnapshotChunk(std::string chunk) {
   auto payload = std::make_shared<const std::string>(std::move(chunk));
-  std::string head = Wrap(v1::MetadataUpdate::kSnapshotChunkFieldNumber, "", payload->size());
+  std::string head = Wrap(v1::MetadataUpdate::kSnapshotChunkFieldNumber, payload->size(), 0);
   return MakeEncoded(std::move(head), std::move(payload));
 }
 

@@ -191,8 +191,14 @@ TEST(EncodeUpdateTest, LeavesOutWhatIsForControllersOnly) {
   for (const size_t max_bytes : {size_t{1} << 20, size_t{200}}) {
     std::string joined;
     for (const EncodedUpdate& part : EncodeCommit(update, kGeneration, max_bytes)) {
-      EXPECT_EQ(DecodeAll({part}).updates(0).commit().to().offset(), 16) << "its offset is passed";
-      joined += *part.payload;
+      v1::Commit sent = DecodeAll({part}).updates(0).commit();
+      EXPECT_EQ(sent.to().offset(), 16) << "its offset is passed";
+      // A private record would remain as an unknown field.
+      sent.clear_from();
+      sent.clear_to();
+      sent.clear_part();
+      sent.clear_part_count();
+      joined += sent.SerializeAsString();
     }
     EXPECT_EQ(joined, shown);
   }
