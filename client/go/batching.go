@@ -59,7 +59,7 @@ func batchKindOf(ctx context.Context, c *call, size int) batchKind {
 			size <= maxBatchedGetBytes && utf8.ValidString(get.Namespace) && utf8.ValidString(get.Key) {
 			return batchedGet
 		}
-	} else if pipelined(c) != nil {
+	} else if pipelineField(c) != 0 {
 		return batchedWrite
 	}
 	return notBatched

@@ -117,13 +117,15 @@ func (c *call) prepare(ctx context.Context, request any) error {
 			message.Set(field, protoreflect.ValueOfString(id))
 		}
 	}
-	_, hasOptions := c.request.(writeRequest)
+	write, hasOptions := c.request.(writeRequest)
 	c.isRepeatable = !slices.Contains(unrepeatableMethods, name)
 	c.isWrite = hasOptions || !c.isRepeatable
 	c.attemptTimeout = c.chooseAttemptTimeout()
 	c.batchKind = batchKindOf(ctx, c, size)
 	if hasOptions && c.isRepeatable && !slices.Contains(idempotentMethods, name) {
-		c.deduplicated = message.Mutable(fields.ByName("options")).Message().Interface().(*v1.WriteOptions)
+		if c.deduplicated = write.GetOptions(); c.deduplicated == nil {
+			c.deduplicated = message.Mutable(fields.ByName("options")).Message().Interface().(*v1.WriteOptions)
+		}
 		c.deduplicated.RequestId = cmp.Or(c.deduplicated.RequestId, uuid.NewString())
 		if ms := c.deduplicated.FirstAttemptAgeMs; ms != nil {
 			c.firstLost = time.Now().Add(-time.Duration(*ms) * time.Millisecond)

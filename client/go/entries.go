@@ -99,6 +99,7 @@ func (e Entries) Get(ctx context.Context, key string) (Entry, error) {
 func (e Entries) Put(ctx context.Context, key string, value []byte, options ...WriteOption) (int64, error) {
 	if settings := settingsOf(options); !settings.needsTransaction() && settings.ttl == nil {
 		request := e.putRequest(key, value, settings)
+		request.Options = &v1.WriteOptions{} // for the request id, which would otherwise need reflection
 		response, err := invokePrivately[v1.PutEntryResponse](ctx, e.client, v1.EntryService_Put_FullMethodName, request)
 		return response.GetVersion(), err
 	}

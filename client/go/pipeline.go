@@ -4,11 +4,13 @@ import (
 	"context"
 	"io"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	v1 "kvorum.invalid/kvorum.git/client/go/kvorumv1"
@@ -19,46 +21,64 @@ const (
 	fullMessageBytes = 1 << 20
 )
 
-// pipelined returns nil if a pipeline cannot carry the call.
-func pipelined(c *call) *v1.PipelinedWrite {
-	switch request := c.request.(type) {
-	case *v1.PutEntryRequest:
-		if _, ok := c.response.(*v1.PutEntryResponse); ok && c.method == v1.EntryService_Put_FullMethodName {
-			return &v1.PipelinedWrite{Request: &v1.PipelinedWrite_PutEntry{PutEntry: request}}
-		}
-	case *v1.DeleteEntryRequest:
-		if _, ok := c.response.(*v1.DeleteEntryResponse); ok && c.method == v1.EntryService_Delete_FullMethodName {
-			return &v1.PipelinedWrite{Request: &v1.PipelinedWrite_DeleteEntry{DeleteEntry: request}}
-		}
-	case *v1.CommitRequest:
-		if _, ok := c.response.(*v1.CommitResponse); ok && c.method == v1.MetadataService_Commit_FullMethodName {
-			return &v1.PipelinedWrite{Request: &v1.PipelinedWrite_Commit{Commit: request}}
-		}
+// The field numbers of WriteRequest and PipelinedWrite. Each caller encodes its own write, so that
+// an invalid one cannot fail a whole message.
+const (
+	writesField                        protowire.Number = 1
+	tagField, timeoutField             protowire.Number = 1, 2
+	commitField, putField, deleteField protowire.Number = 3, 4, 5
+)
+
+// pipelineField returns the field of a PipelinedWrite that can carry the call's request, or 0.
+func pipelineField(c *call) protowire.Number {
+	switch {
+	case isCall[*v1.PutEntryRequest, *v1.PutEntryResponse](c, v1.EntryService_Put_FullMethodName):
+		return putField
+	case isCall[*v1.DeleteEntryRequest, *v1.DeleteEntryResponse](c, v1.EntryService_Delete_FullMethodName):
+		return deleteField
+	case isCall[*v1.CommitRequest, *v1.CommitResponse](c, v1.MetadataService_Commit_FullMethodName):
+		return commitField
 	}
-	return nil
+	return 0
 }
 
-// pendingWrite is one attempt of a write. The pipeline's mutex guards it until done is closed.
+func isCall[Request, Response any](c *call, method string) bool {
+	_, hasRequest := c.request.(Request)
+	_, hasResponse := c.response.(Response)
+	return hasRequest && hasResponse && c.method == method
+}
+
+// pendingWrite is one attempt of a write. The pipeline's mutex guards it until done has a value.
 type pendingWrite struct {
 	tag     uint64
-	encoded []byte // a WriteRequest with only this write, so that these can be concatenated
+	encoded []byte // a PipelinedWrite
 	isSent  bool
-	done    chan struct{}
+	done    wakeup
 	result  *v1.PipelinedResult
 	end     error // the status of a pipeline that may have executed the write without a result
+}
+
+// Answered writes are reused, because the garbage collector is the largest cost of a batched call.
+var pendingWrites = sync.Pool{New: func() any { return &pendingWrite{done: make(wakeup, 1)} }}
+
+func (w *pendingWrite) encode(c *call) (err error) {
+	timeout := max(min(time.Until(c.scope.deadline), defaultAttemptTimeout).Milliseconds(), 1)
+	out := protowire.AppendVarint(protowire.AppendTag(w.encoded[:0], tagField, protowire.VarintType), w.tag)
+	out = protowire.AppendVarint(protowire.AppendTag(out, timeoutField, protowire.VarintType), uint64(timeout))
+	out = protowire.AppendTag(out, pipelineField(c), protowire.BytesType)
+	out = protowire.AppendVarint(out, uint64(proto.Size(c.request)))
+	w.encoded, err = proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(out, c.request)
+	return err
 }
 
 // write sends one attempt of a write on the connection's pipeline.
 func (b *batcher) write(c *call) *Error {
 	c.updateAge()
-	write := pipelined(c)
-	write.Tag = b.lastTag.Add(1)
-	write.TimeoutMs = uint32(max(min(time.Until(c.scope.deadline), defaultAttemptTimeout).Milliseconds(), 1))
-	encoded, err := proto.Marshal(&v1.WriteRequest{Writes: []*v1.PipelinedWrite{write}})
-	if err != nil {
+	pending := pendingWrites.Get().(*pendingWrite)
+	*pending = pendingWrite{tag: b.lastTag.Add(1), encoded: pending.encoded, done: pending.done}
+	if err := pending.encode(c); err != nil {
 		return invalidArgument("%v", err)
 	}
-	pending := &pendingWrite{tag: write.Tag, encoded: encoded, done: make(chan struct{})}
 	p := b.enqueue(c.client, pending)
 	if !c.scope.await(pending.done) {
 		end := c.scope.err()
@@ -71,7 +91,11 @@ func (b *batcher) write(c *call) *Error {
 	if pending.end != nil {
 		return c.client.parseError(c.method, pending.end)
 	}
-	return c.takeResult(pending.result)
+	result := pending.result
+	if pending.isSent { // otherwise the queue may still hold it
+		pendingWrites.Put(pending)
+	}
+	return c.takeResult(result)
 }
 
 func (c *call) takeResult(result *v1.PipelinedResult) *Error {
@@ -179,9 +203,11 @@ func (p *pipeline) run(ctx context.Context) {
 func (p *pipeline) send(ctx context.Context, stream v1.PipelineService_WriteClient) {
 	idle := time.NewTimer(pipelineIdleTime)
 	defer idle.Stop()
+	var encoded []byte // Send copies it
 	for {
 		runtime.Gosched() // lets the callers that are ready to run join this message
-		encoded, isRetired := p.takeMessage()
+		var isRetired bool
+		encoded, isRetired = p.takeMessage(encoded[:0])
 		if len(encoded) > 0 {
 			message := &v1.WriteRequest{}
 			message.ProtoReflect().SetUnknown(encoded)
@@ -205,22 +231,18 @@ func (p *pipeline) send(ctx context.Context, stream v1.PipelineService_WriteClie
 	}
 }
 
-func (p *pipeline) takeMessage() (encoded []byte, isRetired bool) {
+// takeMessage appends a WriteRequest with the next writes to encoded.
+func (p *pipeline) takeMessage(encoded []byte) (_ []byte, isRetired bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	var taken, count, size int
-	for ; taken < len(p.queue) && count < maxBatchCalls && size < fullMessageBytes; taken++ {
+	taken := 0
+	for count := 0; taken < len(p.queue) && count < maxBatchCalls && len(encoded) < fullMessageBytes; taken++ {
 		if write := p.queue[taken]; p.waiting[write.tag] != nil {
-			write.isSent, count, size = true, count+1, size+len(write.encoded)
+			write.isSent, count = true, count+1
+			encoded = protowire.AppendBytes(protowire.AppendTag(encoded, writesField, protowire.BytesType), write.encoded)
 		}
 	}
-	encoded = make([]byte, 0, size)
-	for _, write := range p.queue[:taken] {
-		if write.isSent {
-			encoded = append(encoded, write.encoded...)
-		}
-	}
-	p.queue = p.queue[taken:]
+	p.queue = slices.Delete(p.queue, 0, taken)
 	return encoded, p.isRetired
 }
 
@@ -232,7 +254,7 @@ func (p *pipeline) deliver(results []*v1.PipelinedResult) {
 		if write := p.waiting[result.Tag]; write != nil {
 			delete(p.waiting, result.Tag)
 			write.result = result
-			close(write.done)
+			write.done.notify()
 		}
 	}
 }
@@ -251,7 +273,7 @@ func (p *pipeline) finish(err error) {
 		if write.isSent && err != io.EOF && !isRefused {
 			write.end = status.Error(codes.Unavailable, "the pipeline has ended: "+failure.Message)
 		}
-		close(write.done)
+		write.done.notify()
 	}
 	p.isRetired, p.queue, p.waiting = true, nil, nil
 }
