@@ -52,6 +52,8 @@ run_in_conda() {
     deploy/conda.sh cmake --preset release -B build/conda >/dev/null
     deploy/conda.sh cmake --build build/conda
     "${conda_tests[@]}" --label-exclude 'slow|lint' || status=1
+    # This selects gRPC's default engine, which versions from 1.86 always use.
+    GRPC_EXPERIMENTS='' "${conda_tests[@]}" --tests-regex 'Subscri|WritePipeline|^store_cpp_test$' || status=1
     "${conda_tests[@]}" --tests-regex '^(archive|data_portability|image)_test$' || status=1
     return "$status"
 }

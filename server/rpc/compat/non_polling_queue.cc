@@ -4,8 +4,11 @@
 
 #include <utility>
 
+#include "server/rpc/compat/polling_threads.h"
+
 namespace kvorum::rpc {
 
+#if KVORUM_IS_GRPC_151 || KVORUM_IS_GRPC_183
 // gRPC uses non-polling server queues itself, but their constructor is private. An explicit
 // instantiation may name a private member, so this gives access to the queue that a C++ object
 // wraps.
@@ -17,6 +20,7 @@ struct CoreQueueAccess {
   }
 };
 template struct CoreQueueAccess<&grpc::CompletionQueue::cq_>;
+#endif
 
 std::unique_ptr<grpc::CompletionQueue> CreateNonPollingQueue() {
   const grpc_completion_queue_attributes attributes{GRPC_CQ_CURRENT_VERSION, GRPC_CQ_NEXT,
@@ -28,7 +32,11 @@ std::unique_ptr<grpc::CompletionQueue> CreateNonPollingQueue() {
 std::unique_ptr<grpc::ServerCompletionQueue> AddNonPollingQueue(grpc::ServerBuilder& builder) {
   std::unique_ptr<grpc::ServerCompletionQueue> queue =
       builder.AddCompletionQueue(/*is_frequently_polled=*/false);
-  std::swap(CoreQueueOf(*queue), CoreQueueOf(*CreateNonPollingQueue()));
+#if KVORUM_IS_GRPC_151 || KVORUM_IS_GRPC_183
+  if (HasPollingThreads()) {
+    std::swap(CoreQueueOf(*queue), CoreQueueOf(*CreateNonPollingQueue()));
+  }
+#endif
   return queue;
 }
 

@@ -12,7 +12,8 @@ namespace kvorum::rpc {
 // REQUIRES: gRPC is initialized for the life of the queue.
 std::unique_ptr<grpc::CompletionQueue> CreateNonPollingQueue();
 
-// Does the same for a queue that announces new calls. It must outlive the server.
+// Does the same for a queue that announces new calls, which must outlive the server. Without
+// polling threads there is nothing to compete with, so it returns an ordinary queue.
 std::unique_ptr<grpc::ServerCompletionQueue> AddNonPollingQueue(grpc::ServerBuilder& builder);
 
 }  // namespace kvorum::rpc

@@ -9,10 +9,13 @@
 // Newer versions hand every event to the thread pool of their EventEngine, which costs several
 // context switches per call. Version 1.83 can still be switched back. Other versions keep their
 // defaults, because the switches are temporary and PollerWarmer depends on gRPC's internals.
+#define KVORUM_IS_GRPC_151 (GRPC_CPP_VERSION_MAJOR == 1 && GRPC_CPP_VERSION_MINOR == 51)
+#define KVORUM_IS_GRPC_183 (GRPC_CPP_VERSION_MAJOR == 1 && GRPC_CPP_VERSION_MINOR == 83)
+
 namespace kvorum::rpc {
 
-inline constexpr bool kIsGrpc151 = GRPC_CPP_VERSION_MAJOR == 1 && GRPC_CPP_VERSION_MINOR == 51;
-inline constexpr bool kIsGrpc183 = GRPC_CPP_VERSION_MAJOR == 1 && GRPC_CPP_VERSION_MINOR == 83;
+inline constexpr bool kIsGrpc151 = KVORUM_IS_GRPC_151;
+inline constexpr bool kIsGrpc183 = KVORUM_IS_GRPC_183;
 inline constexpr char kGrpcExperiments[] = "GRPC_EXPERIMENTS";
 
 // Switches gRPC 1.83 to polling threads, unless GRPC_EXPERIMENTS is already set. Returns true if it
