@@ -17,9 +17,8 @@ target_compile_options(scenario_steps PRIVATE ${KVORUM_TEST_OPTIONS})
 add_dependencies(tested scenario_steps small_broker)
 
 function(brokers_test name script)
-  add_test(NAME ${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script}
-                                ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${ARGN})
-  set_tests_properties(${name} PROPERTIES LABELS integration TIMEOUT 1200 SKIP_RETURN_CODE 77)
+  kvorum_script_test(${name} ${script} ${ARGN})
+  set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77)
 endfunction()
 
 brokers_test(broker_cpp_test broker_test.py $<TARGET_FILE:small_broker>)
