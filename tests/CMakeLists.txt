@@ -9,6 +9,7 @@ set(KVORUM_TEST_OPTIONS -O0)
 if(NOT KVORUM_SANITIZE)
   add_compile_options($<$<CONFIG:RelWithDebInfo>:-g0>)  # a failed assertion names its own line
 endif()
+include(optimized_copies.cmake)
 kvorum_precompile(kvorum_test_precompiled HEADERS gmock/gmock.h gtest/gtest.h DEPS GTest::gmock)
 # All that ctest runs.
 add_custom_target(tested)
@@ -86,7 +87,8 @@ endforeach()
 
 # The programs that each group of tests needs.
 if(TARGET integration_test)
-  set(extended_only birth_test kvorum_sim sim_placement_test kafka_codec_tool failover_time_test torture_test)
+  set(extended_only birth_test balance_test kvorum_sim sim_placement_test kafka_codec_tool failover_time_test
+                    torture_test)
   get_target_property(core tested MANUALLY_ADDED_DEPENDENCIES)
   list(REMOVE_ITEM core ${extended_only})
   add_custom_target(core_tests)

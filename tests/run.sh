@@ -5,7 +5,7 @@
 #   (default)    the C++ unit and process tests, the Python client, and one switch with stock Kafka
 #   --extended   the other tests
 #   --all        both groups
-#   --quick      use the unoptimized build, on which the simulator runs fewer seeds
+#   --quick      use the build that optimizes only the simulator and similar tests
 #   --release    use the optimized build; this is the default with --extended and --all
 # A selection, such as -L kafka or -R NAME, searches both groups. -R alone builds only what its tests need, and installs
 # only the default group's tools. `deploy/install-deps.sh --test` adds the others.

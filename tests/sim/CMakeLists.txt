@@ -9,6 +9,8 @@ list(APPEND SIM_SERVICE_SOURCES ${PROJECT_SOURCE_DIR}/client/cpp/src/lease_state
 kvorum_binary(kvorum_sim SOURCES ${SIM_SOURCES} ${SIM_KAFKA_SOURCES} ${SIM_SERVICE_SOURCES}
               DEPS kvorum_identity kvorum_kafka_front kvorum_node kvorum_storage_memory CLI11::CLI11)
 target_include_directories(kvorum_sim PRIVATE ${PROJECT_SOURCE_DIR}/client/cpp/include)
+kvorum_optimize(kvorum_sim kvorum_storage_types kvorum_storage_memory kvorum_raft kvorum_publish kvorum_node
+                kvorum_kafka_view kvorum_kafka_front)
 add_dependencies(tested kvorum_sim)
 
 kvorum_test(sim_service_failures_test LABEL sim DEPS kvorum_controller
@@ -19,11 +21,12 @@ target_include_directories(sim_service_failures_test PRIVATE ${PROJECT_SOURCE_DI
 
 kvorum_binary(sim_placement_test SOURCES placement/placement_test.cc placement/placement_world.cc
               DEPS kvorum_controller GTest::gtest_main)
+kvorum_optimize(sim_placement_test)
 add_dependencies(tested sim_placement_test)
 kvorum_background_test(sim_placement sim $<TARGET_FILE:sim_placement_test> --gtest_filter=PlacementTest.*)
 
 # With a sanitizer or without optimization, a run takes many times as long, so the tests use fewer seeds.
-if(KVORUM_SANITIZE OR CMAKE_BUILD_TYPE STREQUAL "Debug")
+if(KVORUM_SANITIZE OR (CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT KVORUM_OPTIMIZED_COPIES))
   set(few_seeds TRUE)
 endif()
 
@@ -77,6 +80,6 @@ foreach(scenario slow_disks slow_loops hung_disk)
   kvorum_background_test(sim_${scenario} sim $<TARGET_FILE:kvorum_sim> --overload ${scenario} --seeds 5)
 endforeach()
 kvorum_background_test(sim_determinism sim ${CMAKE_CURRENT_SOURCE_DIR}/determinism_test.sh
-                       $<TARGET_FILE:kvorum_sim> $<$<CONFIG:Debug>:6>)
+                       $<TARGET_FILE:kvorum_sim> $<$<BOOL:${few_seeds}>:6>)
 kvorum_background_test(sim_regressions sim $<TARGET_FILE:kvorum_sim> --regressions
                        ${CMAKE_CURRENT_SOURCE_DIR}/regressions.txt)
