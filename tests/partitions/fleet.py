@@ -70,9 +70,9 @@ def driver_command(bin_dir: Path, language: str) -> list[str | Path]:
     return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{classpath}:{classes}", "NodeDriver"]
 
 
-def start_witness(quorum: Quorum, path: Path) -> Process:
+def start_witness(quorum: Quorum, path: Path, *flags: str) -> Process:
     witness = quorum.spawn(quorum.bin_dir / "kvorumctl", "--endpoints", quorum.endpoints, "node", "witness", path,
-                           name="witness")
+                           *flags, name="witness")
     witness.expect("listening")
     return witness
 

@@ -67,6 +67,21 @@ class WitnessTest(Scenario):
         self.fleet.await_shares(b, count=2)
         self.assertIn("sleep", Path(f"/proc/{child}/cmdline").read_text(), "the report has waited for the child")
 
+    def test_an_exit_is_reported_after_an_outage_of_the_controllers(self) -> None:
+        a, b = self.start_pair("ephemeral")
+        self.quorum.kill_all()
+        a.kill()
+        self.witness.expect("cannot reach a controller")
+        self.quorum.start(1)
+        self.witness.expect("reported the exit")
+        self.fleet.await_shares(b, count=2)
+
+    def test_only_a_flag_opens_the_socket_to_its_group(self) -> None:
+        for flags, mode in (([], 0o600), (["--allow-group"], 0o660)):
+            path = self.path.with_name(f"witness-{mode}")
+            start_witness(self.quorum, path, *flags)
+            self.assertEqual(path.stat().st_mode & 0o777, mode)
+
     def test_the_lease_outlasts_a_running_callback(self) -> None:
         a, b = self.start_pair("ephemeral")
         a.ask("block")
