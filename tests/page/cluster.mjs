@@ -69,7 +69,7 @@ export class Cluster {
 
   spawn(name, program, ...args) {
     const log = fs.openSync(path.join(this.directory, `${name}.log`), 'a');
-    const child = spawn(path.join(this.programs, program), args, {stdio: ['ignore', log, log]});
+    const child = spawn(path.resolve(this.programs, program), args, {stdio: ['ignore', log, log]});
     fs.closeSync(log);
     this.processes.set(name, child);
   }

@@ -420,16 +420,21 @@ async function browseManyBrokers() {
   await inspectBothWidths('large-broker');
 }
 
-test('an exclusive topic shows its owners', async () => {
+test('an exclusive topic shows its owners, loads, standbys and moves', async () => {
   const own = await Cluster.start(programs, 1);
   try {
-    await own.ctl('topic', 'create', 'shards', '--exclusive', '--partitions', '3');
+    await own.ctl('topic', 'create', 'shards', '--exclusive', '--partitions', '3', '--config', 'standby=true');
     await page?.close();
     page = await open(own.nodes[0]);
     await go('topic?name=shards');
     await sees('#partitions tbody', /^0\s+\S+\s+unassigned/);
     own.spawn('node', 'shard_node', 'localhost:1', own.endpoints);
     await sees('#partitions tbody', /^0\s+\S+\s+open\s+\d{16}\s+\S/);
+    own.spawn('loaded', path.join(here, 'loaded_node.py'), '<b>busy</b>', own.endpoints);
+    await sees('#owner-moves tbody', /^.+\s\d\s+\S+\s+<b>busy<\/b>\s+(probe|levelling)/, 60_000);
+    await sees('#hottest tbody', /^\d\s+[1-9][\d.]*\/s\s+<b>busy<\/b>/, 60_000);
+    // Its use, its load, its partition, and the standbys of the two other partitions.
+    await sees('#nodes tbody', /<b>busy<\/b>\s+\d+%\s+[1-9][\d.]*\/s\s+1\s+2\s/, 60_000);
     await inspectBothWidths('owners');
     await follow('#partitions', os.hostname());
     await sees('#broker h2', /^Broker 1\d{9}$/);
