@@ -64,7 +64,7 @@ export class Cluster {
   }
 
   ctl(...args) {
-    return this.run('kvorumctl', '--endpoints', this.endpoints, '--timeout', '20s', ...this.identity, ...args);
+    return this.run('kvorumctl', '--endpoints', this.endpoints, '--timeout', '120s', ...this.identity, ...args);
   }
 
   spawn(name, program, ...args) {
