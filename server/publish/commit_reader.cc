@@ -39,10 +39,10 @@ CommitReader::Next CommitReader::FindNext(const CommittedTail& ring, bool is_fil
 }
 
 bool CommitReader::AddPart(MessageBuilder& message) {
-  if (!message.AddIfItFits(current_->parts[next_part_])) {
+  if (!message.AddIfItFits(current_->parts()[next_part_])) {
     return false;
   }
-  if (++next_part_ == current_->parts.size()) {
+  if (++next_part_ == current_->parts().size()) {
     position_ = {current_->to, current_->epoch};
     current_.reset();
     current_bytes_ = 0;

@@ -7,15 +7,20 @@
 
 namespace kvorum::publish {
 
+const TailEntry::Parts& TailEntry::parts() const {
+  if (const auto* batch = std::get_if<Unencoded>(&content)) {
+    content = EncodeCommit({from, to, epoch, batch->payload}, batch->generation, batch->max_bytes);
+  }
+  return std::get<Parts>(content);
+}
+
 TailEntryPtr MakeTailEntry(const CommittedUpdate& update, uint64_t generation, size_t max_bytes) {
   auto entry = std::make_shared<TailEntry>();
   entry->from = update.from;
   entry->to = update.to;
   entry->epoch = update.epoch;
-  entry->parts = EncodeCommit(update, generation, max_bytes);
-  for (const EncodedUpdate& part : entry->parts) {
-    entry->bytes += part.bytes();
-  }
+  entry->content = TailEntry::Unencoded{update.payload, generation, max_bytes};
+  entry->bytes += update.payload == nullptr ? 0 : update.payload->size();
   return entry;
 }
 

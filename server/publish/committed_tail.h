@@ -4,6 +4,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <variant>
 #include <vector>
 
 #include "server/base/ids.h"
@@ -12,18 +13,30 @@
 
 namespace kvorum::publish {
 
-// One committed batch, encoded for the stream: shared by the ring and every cursor that is in it.
+// One committed batch for the stream: shared by the ring and every cursor that is in it. Publish
+// loop only.
 struct TailEntry {
-  // The memory of an entry without its encoded parts. It dominates in a ring of small commits.
+  // The memory of an entry without its records. It dominates in a ring of small commits.
   static constexpr size_t kOverheadBytes = 224;
+
+  // A batch that no subscriber has read yet.
+  struct Unencoded {
+    SharedBytes payload;
+    uint64_t generation = 0;
+    size_t max_bytes = 0;
+  };
+  using Parts = std::vector<EncodedUpdate>;
+
+  // Encodes the batch on the first call, so that a controller without subscribers never does.
+  const Parts& parts() const;
 
   Offset from;
   Offset to;
   Epoch epoch;
   // In the ring of a filter, an offset of the batch that matched. Absent if the entry is empty.
   std::optional<Offset> match;
-  std::vector<EncodedUpdate> parts;
-  size_t bytes = kOverheadBytes;  // plus the sizes of `parts`
+  mutable std::variant<Parts, Unencoded> content;
+  size_t bytes = kOverheadBytes;  // plus the size of the initial content
 };
 using TailEntryPtr = std::shared_ptr<const TailEntry>;
 

@@ -148,7 +148,7 @@ TailEntryPtr RestOfEntry(const CommittedTail& ring, Offset from) {
   }
   auto rest = std::make_shared<TailEntry>(*whole);
   rest->from = from;
-  for (EncodedUpdate& part : rest->parts) {
+  for (EncodedUpdate& part : std::get<TailEntry::Parts>(rest->content)) {
     v1::SubscribeResponse message;
     KVORUM_CHECK(message.ParseFromString(*part.head), "malformed filtered commit at {}", from);
     message.mutable_updates(0)->mutable_commit()->set_from(from.value());

@@ -29,8 +29,8 @@ TailEntryPtr MakeFilteredEntry(v1::Commit commit, Offset from, const v1::Positio
   if (!commit.records().empty() || !commit.left_scope().empty()) {
     entry->match = entry->to - 1;
   }
-  entry->parts = EncodeFilteredCommit(std::move(commit), max_message_bytes);
-  for (const EncodedUpdate& part : entry->parts) {
+  entry->content = EncodeFilteredCommit(std::move(commit), max_message_bytes);
+  for (const EncodedUpdate& part : entry->parts()) {
     entry->bytes += part.bytes();
   }
   return entry;

@@ -310,7 +310,7 @@ void StreamCursor::FinishWith(const EncodedUpdate& last) {
       if (entry->match.has_value()) {
         break;
       }
-      preamble_.push_back(entry->parts.front());
+      preamble_.push_back(entry->parts().front());
       commits_.MoveTo({entry->to, entry->epoch});
     }
   }

@@ -96,17 +96,22 @@ TEST(CommittedTailTest, KeepsTheNewestHoweverLarge) {
   EXPECT_EQ(tail.bytes(), 500u);
 }
 
-TEST(CommittedTailTest, CountsTheEncodedBytesAndTheEntry) {
+TEST(CommittedTailTest, HoldsTheBatchUntilItIsFirstRead) {
   CommittedHistory history;
   history.AddControl();
   const CommittedUpdate commit = history.AddPuts(30, 100);
+  const auto holders = commit.payload.use_count();
   const TailEntryPtr entry = MakeTailEntry(commit, kGeneration, 500);
+  EXPECT_EQ(commit.payload.use_count(), holders + 1);
+  EXPECT_EQ(entry->bytes, commit.payload->size() + TailEntry::kOverheadBytes);
+
   size_t bytes = 0;
-  for (const EncodedUpdate& part : entry->parts) {
+  for (const EncodedUpdate& part : entry->parts()) {
     bytes += part.bytes();
   }
-  EXPECT_EQ(entry->bytes, bytes + TailEntry::kOverheadBytes);
-  EXPECT_GT(entry->bytes, commit.payload->size());
+  EXPECT_GT(bytes, commit.payload->size());
+  EXPECT_LT(bytes, entry->bytes);
+  EXPECT_EQ(commit.payload.use_count(), holders);
 }
 
 TEST(CommittedTailTest, EmptyCommitsStayWithinTheLimit) {

@@ -444,7 +444,7 @@ TEST_F(FilteredStreamTest, WhatEntersAppearsWholeAndWhatLeavesIsTold) {
                    after},
                   {.is_all = true, .indexes = {}});
     Delivery delivery;
-    tail.tail().EntryAt(from)->parts.front().AppendTo(delivery);
+    tail.tail().EntryAt(from)->parts().front().AppendTo(delivery);
     return Decode(delivery).updates(0).commit();
   };
   const v1::Commit entered = feed(*nowhere, *first);
