@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <pthread.h>
+#include <rocksdb/perf_level.h>
 
 #include <utility>
 
@@ -33,6 +34,7 @@ CommitThread::CommitThread(const CommitLimits& limits, Callbacks callbacks)
     : limits_(limits), callbacks_(std::move(callbacks)) {
   thread_ = std::thread([this] {
     pthread_setname_np(pthread_self(), "kv-commit");
+    rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);  // this thread's counters are never read
     Run();
   });
 }

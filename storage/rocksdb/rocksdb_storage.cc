@@ -1,7 +1,6 @@
 #include "storage/rocksdb/rocksdb_storage.h"
 
 #include <fmt/format.h>
-#include <rocksdb/perf_level.h>
 
 #include <algorithm>
 #include <chrono>
@@ -363,7 +362,6 @@ absl::Status RocksDbStorage::AddSnapshotChange(const CommitRequest& request) {
 }
 
 absl::Status RocksDbStorage::WriteGroup(std::vector<CommitRequest>& group) {
-  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);  // this thread's counters are never read
   batch_.Clear();
   shortened_to_.reset();
   const Offset start = log_->start().end_offset;
