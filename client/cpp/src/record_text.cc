@@ -255,13 +255,17 @@ std::string ValueText(std::string_view text) {
 }
 
 std::string IdText(const std::string& bytes) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
   std::string text;
+  text.reserve(2 * bytes.size() + 4);
   const bool uuid = bytes.size() == 16;
   for (size_t i = 0; i < bytes.size(); ++i) {
     if (uuid && (i == 4 || i == 6 || i == 8 || i == 10)) {
       text += '-';
     }
-    text += fmt::format("{:02x}", static_cast<unsigned char>(bytes[i]));
+    const auto byte = static_cast<unsigned char>(bytes[i]);
+    text += kDigits[byte >> 4];
+    text += kDigits[byte & 0xf];
   }
   return text;
 }

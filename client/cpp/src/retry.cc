@@ -32,11 +32,11 @@ class CallLoop {
       : endpoints_(endpoints),
         plan_(plan),
         attempt_(attempt),
-        backoff_(kInitialBackoff, kMaxBackoff, RandomSeed()),
         last_retry_(plan.deadline - std::min(kRetryReserve, (plan.deadline - Clock::now()) / 10)),
         free_moves_(MaxFreeMoves()),
         first_lost_(plan.first_attempt),
-        forwards_(plan.pinned_endpoint.empty() && endpoints.Candidates().size() == 1) {}
+        forwards_(plan.pinned_endpoint.empty() && endpoints.configured().size() == 1 &&
+                  endpoints.Candidates().size() == 1) {}
 
   Result<std::string> Run() {
     while (true) {
@@ -170,8 +170,11 @@ class CallLoop {
       return Clock::now() < last_retry_;
     }
     free_moves_ = MaxFreeMoves();
+    if (!backoff_.has_value()) {
+      backoff_.emplace(kInitialBackoff, kMaxBackoff, RandomSeed());
+    }
     const milliseconds pause =
-        std::max(backoff_.Next(), error.retry_delay.value_or(milliseconds(0)));
+        std::max(backoff_->Next(), error.retry_delay.value_or(milliseconds(0)));
     if (Clock::now() + pause >= last_retry_) {
       return false;
     }
@@ -182,8 +185,8 @@ class CallLoop {
   Endpoints& endpoints_;
   const CallPlan& plan_;
   const Attempt& attempt_;
-  Backoff backoff_;
-  const TimePoint last_retry_;  // no retry starts later
+  std::optional<Backoff> backoff_;  // created on demand, because its seed costs a system call
+  const TimePoint last_retry_;      // no retry starts later
   size_t free_moves_;
   std::optional<TimePoint> first_lost_;  // the start of the first attempt with an unknown outcome
   bool forwards_;  // there is only one address, or a follower has refused the call
