@@ -100,6 +100,12 @@ Result<int64_t> Kvorum::Put(std::string key, std::string value, const WriteCondi
   } else {
     ExpectVersion(conditions, *operation.mutable_put_expiring_entry());
   }
+  // A plain put costs both sides less than a transaction.
+  if (operation.has_put_entry() && write.request_.preconditions().empty() &&
+      !write.error_.has_value() && !sessions_->is_closed()) {
+    const auto put = client_.PutEntry(std::move(*operation.mutable_put_entry()));
+    return put.ok() ? Result<int64_t>(put->version()) : put.error();
+  }
   const Result<CommitResult> written = std::move(write).Commit();
   if (!written.ok()) {
     return written.error();
