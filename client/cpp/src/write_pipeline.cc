@@ -3,6 +3,7 @@
 #include <grpcpp/client_context.h>
 
 #include <algorithm>
+#include <atomic>
 #include <condition_variable>
 #include <cstdint>
 #include <limits>
@@ -29,8 +30,7 @@ class WritePipeline::Stream {
   }
 
   // Returns false if a write for `channel` should use a new call.
-  bool Serves(const std::shared_ptr<grpc::Channel>& channel) {
-    const std::lock_guard<std::mutex> lock(mutex_);
+  bool Serves(const std::shared_ptr<grpc::Channel>& channel) const {
     return channel == channel_ && !is_closed_;
   }
 
@@ -45,7 +45,12 @@ class WritePipeline::Stream {
     }
     const uint64_t tag = ++last_tag_;
     waiters_.emplace_hint(waiters_.end(), tag, waiter);
-    has_work_.notify_one();
+    if (is_sender_idle_) {
+      is_sender_idle_ = false;
+      lock.unlock();  // so that the sender does not block on it
+      has_work_.notify_one();
+      lock.lock();
+    }
     const bool is_in_time = waiter->wake.wait_for(lock, deadline - Steady::now(), [&] {
       return waiter->result.has_value() || end_.has_value() || (is_closed_ && tag > sent_tag_);
     });
@@ -130,10 +135,16 @@ class WritePipeline::Stream {
   std::optional<v1::WriteRequest> AwaitMessage() {
     std::unique_lock<std::mutex> lock(mutex_);
     const auto unsent = [this] { return waiters_.upper_bound(sent_tag_); };
-    if (!has_work_.wait_for(lock, kMaxIdleTime,
-                            [&] { return is_closed_ || unsent() != waiters_.end(); })) {
+    const auto has_work = [&] {
+      is_sender_idle_ = !is_closed_ && unsent() == waiters_.end();
+      return !is_sender_idle_;
+    };
+    if (!has_work_.wait_for(lock, kMaxIdleTime, has_work)) {
       is_closed_ = true;
     }
+    lock.unlock();
+    std::this_thread::yield();  // lets the callers that are ready to run join this message
+    lock.lock();
     if (is_closed_) {
       return std::nullopt;
     }
@@ -182,7 +193,8 @@ class WritePipeline::Stream {
   std::map<uint64_t, std::shared_ptr<Waiter>> waiters_;  // by tag, the order of sending
   uint64_t last_tag_ = 0;
   uint64_t sent_tag_ = 0;
-  bool is_closed_ = false;  // takes no more writes
+  std::atomic<bool> is_closed_ = false;  // takes no more writes; Serves reads it without the lock
+  bool is_sender_idle_ = false;
   bool has_responded_ = false;
   std::optional<grpc::Status> end_;
 
