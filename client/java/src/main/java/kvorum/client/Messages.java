@@ -46,10 +46,20 @@ final class Messages {
       message.getAllFields().forEach((field, inner) -> validateText(field.getName(), inner));
     } else if (value instanceof List<?> items) {
       items.forEach(item -> validateText(name, item));
-    } else if (value instanceof String text
-        && text.codePoints().anyMatch(point -> Character.getType(point) == Character.SURROGATE)) {
+    } else if (value instanceof String text && hasLoneSurrogate(text)) {
       throw KvorumException.local(Code.INVALID_ARGUMENT, ErrorReason.INVALID_REQUEST,
           name + " has half of a surrogate pair, which UTF-8 cannot hold");
     }
+  }
+
+  private static boolean hasLoneSurrogate(String text) {
+    for (int i = 0; i < text.length(); ) {
+      int point = text.codePointAt(i);
+      if (point >= Character.MIN_SURROGATE && point <= Character.MAX_SURROGATE) {
+        return true;
+      }
+      i += Character.charCount(point);
+    }
+    return false;
   }
 }
