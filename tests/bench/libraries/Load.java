@@ -1,4 +1,5 @@
 import com.google.protobuf.ByteString;
+import java.lang.management.ManagementFactory;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -11,8 +12,8 @@ import kvorum.client.KvorumException;
 /** The load of library_bench.py on the Java library, with one thread for each caller. */
 public final class Load {
   private static final ByteString VALUE = ByteString.copyFromUtf8("v".repeat(256));
-  // The JIT compiler needs this time on a small machine.
-  private static final double WARM_UP_SECONDS = 15;
+  private static final int MAX_WARM_UP_SECONDS = 90;
+  private static final int MAX_COMPILE_MILLIS_PER_SECOND = 100;
 
   private Load() {}
 
@@ -63,13 +64,25 @@ public final class Load {
         + all.get((int) (all.size() * 0.99)) / 1e6 + " " + failed;
   }
 
+  /** Runs the load until the JIT compiler is nearly idle, because it competes for the cores. */
+  private static void warmUp(Consumer<String> call, int callers) throws InterruptedException {
+    var compiler = ManagementFactory.getCompilationMXBean();
+    // The time counts when a compilation ends, so one quiet second is not enough.
+    for (int second = 0, quiet = 0; second < MAX_WARM_UP_SECONDS && quiet < 3; second++) {
+      long before = compiler.getTotalCompilationTime();
+      measure(call, callers, 1);
+      long spent = compiler.getTotalCompilationTime() - before;
+      quiet = spent < MAX_COMPILE_MILLIS_PER_SECOND ? quiet + 1 : 0;
+    }
+  }
+
   public static void main(String[] args) throws InterruptedException {
     int callers = Integer.parseInt(args[2]);
     try (var client = Kvorum.connect(args[0])) {
       Consumer<String> put = key -> client.put(key, VALUE);
       Consumer<String> call = args[1].equals("put") ? put : client::get;
       inParallel(callers, keys -> keys.forEach(put));
-      measure(call, callers, WARM_UP_SECONDS);
+      warmUp(call, callers);
       System.out.println(measure(call, callers, Double.parseDouble(args[3])));
     }
   }

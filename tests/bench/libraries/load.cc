@@ -5,6 +5,7 @@
 #include <chrono>
 #include <functional>
 #include <iostream>
+#include <latch>
 #include <mutex>
 #include <string>
 #include <thread>
@@ -21,25 +22,32 @@ double MillisecondsSince(Clock::time_point start) {
   return std::chrono::duration<double, std::milli>(Clock::now() - start).count();
 }
 
-void InParallel(int callers, const std::function<void(const Keys&)>& work) {
+// Sets `begin` when all threads exist, and then lets them work.
+void InParallel(int callers, Clock::time_point& begin,
+                const std::function<void(const Keys&)>& work) {
+  std::latch gate(1);
   std::vector<std::jthread> threads;
   threads.reserve(callers);
   for (int caller = 0; caller < callers; ++caller) {
-    const std::string number = std::to_string(caller);
-    threads.emplace_back(work, Keys{"bench-a" + number, "bench-b" + number});
+    threads.emplace_back([&, number = std::to_string(caller)] {
+      gate.wait();
+      work({"bench-a" + number, "bench-b" + number});
+    });
   }
+  begin = Clock::now();
+  gate.count_down();
 }
 
 int Measure(kvorum::client::Kvorum& client, bool is_put, int callers, double length_ms) {
   const std::string value(256, 'v');
   std::atomic<int> failed = 0;
-  InParallel(callers, [&](const Keys& keys) {
+  Clock::time_point begin;
+  InParallel(callers, begin, [&](const Keys& keys) {
     failed += client.Put(keys[0], value).ok() && client.Put(keys[1], value).ok() ? 0 : 1;
   });
   std::mutex mutex;
   std::vector<double> all;
-  const Clock::time_point begin = Clock::now();
-  InParallel(callers, [&](const Keys& keys) {
+  InParallel(callers, begin, [&](const Keys& keys) {
     std::vector<double> times;
     while (MillisecondsSince(begin) < length_ms) {
       const std::string& key = keys[times.size() % 2];
