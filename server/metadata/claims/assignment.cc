@@ -23,8 +23,7 @@ OwnerPlanner::OwnerPlanner(const Topic& topic, const ActiveBrokers& active,
       owners_(static_cast<size_t>(topic.partition_count()), kNoOwner) {}
 
 Assignment OwnerPlanner::Plan() && {
-  FindNodes();
-  FindTenures();
+  FindTenures(FindNodes());
   FindWeights();
   const bool has_standbys = hints_.reports.standbys().HasAny(topic_.id);
   std::vector<int32_t> orphans;
@@ -67,14 +66,18 @@ Assignment OwnerPlanner::Plan() && {
 
 // --- nodes ---
 
-void OwnerPlanner::FindNodes() {
+// Returns the holder of each lease, in ascending order of the epochs.
+std::vector<OwnerPlanner::LeaseHolder> OwnerPlanner::FindNodes() {
+  std::vector<LeaseHolder> holders;
   Rank best = Rank::kUnavailable;
   for (const auto& [epoch, lease] : image_.claims().leases) {
-    const Broker* broker = Serves(*lease, topic_) ? FindHolder(image_, *lease) : nullptr;
-    if (broker != nullptr && !broker->in_controlled_shutdown) {
-      shares_[broker->id] = MakeShare(*broker, *lease);
-      best = std::min(best, shares_[broker->id].rank);
+    const Broker* broker = FindHolder(image_, *lease);
+    Share* share = nullptr;
+    if (broker != nullptr && !broker->in_controlled_shutdown && Serves(*lease, topic_)) {
+      share = &(shares_[broker->id] = MakeShare(*broker, *lease));
+      best = std::min(best, share->rank);
     }
+    holders.emplace_back(epoch, Tenure{.claimant = broker, .holder = share});
   }
   const bool may_assign = best != Rank::kUnavailable && !MustWaitForNodes();
   const double default_capacity = DefaultCapacity(image_, topic_);
@@ -85,6 +88,7 @@ void OwnerPlanner::FindNodes() {
     share.is_leaving =
         share.lease->stopping() || share.is_replaced() || (IsDrained(id) && share.rank != best);
   }
+  return holders;
 }
 
 bool OwnerPlanner::IsDrained(BrokerId id) const {
@@ -122,14 +126,7 @@ OwnerPlanner::Share* OwnerPlanner::FindShare(BrokerId id, Share* likely) {
 }
 
 // Reads the claims in one pass, because searches for them would take most of the time of a plan.
-void OwnerPlanner::FindTenures() {
-  std::vector<BrokerEpoch> epochs;  // in ascending order
-  std::vector<Tenure> of_lease;
-  for (const auto& [epoch, lease] : image_.claims().leases) {
-    const Broker* broker = FindHolder(image_, *lease);
-    epochs.push_back(epoch);
-    of_lease.push_back({nullptr, broker, broker == nullptr ? nullptr : FindShare(broker->id)});
-  }
+void OwnerPlanner::FindTenures(const std::vector<LeaseHolder>& holders) {
   tenures_.resize(owners_.size());
   const std::string_view name = *topic_.name;
   const auto& claims = image_.claims().by_partition;
@@ -138,7 +135,7 @@ void OwnerPlanner::FindTenures() {
     const Claim& claim = *next->value;
     Tenure& tenure = tenures_[claim.partition];
     if (claim.topic_id == topic_.id) {
-      tenure = of_lease[std::ranges::lower_bound(epochs, claim.lease) - epochs.begin()];
+      tenure = std::ranges::lower_bound(holders, claim.lease, {}, &LeaseHolder::first)->second;
     }
     tenure.claim = &claim;
   }

@@ -37,7 +37,7 @@ class OwnerPlanner {
     kUnavailable
   };
 
-  // What is lost if a partition's planned owner changes, in ascending order.
+  // The cost of changing a partition's planned owner, in ascending order.
   enum class MoveCost : uint8_t { kUnassigned, kUnclaimed, kOpening, kOpen, kHandingOver };
 
   // One registered node that serves the topic, and the partitions that it is planned to own.
@@ -81,6 +81,7 @@ class OwnerPlanner {
     const Broker* claimant = nullptr;  // set if the claim is on this topic, and its node registered
     Share* holder = nullptr;           // the claimant's share, if it has one
   };
+  using LeaseHolder = std::pair<BrokerEpoch, Tenure>;  // without a claim
 
   struct SmallerShare {
     bool operator()(const Share* a, const Share* b) const {
@@ -91,11 +92,11 @@ class OwnerPlanner {
   using Shares = std::set<Share*, SmallerShare>;
 
   // --- nodes, levelling and the result: assignment.cc ---
-  void FindNodes();
+  std::vector<LeaseHolder> FindNodes();
   Share MakeShare(const Broker& broker, const v1::LeaseRecord& lease);
   bool IsDrained(BrokerId id) const;
   Share* FindShare(BrokerId id, Share* likely = nullptr);
-  void FindTenures();
+  void FindTenures(const std::vector<LeaseHolder>& holders);
   bool IsLedByClaimant(int32_t index, const Partition& partition) const;
   bool KeepInPlace(int32_t index, const Partition& partition);
   bool MayReceive(const Share& target, int32_t index, const Share* staying_owner) const;
