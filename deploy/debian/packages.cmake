@@ -18,7 +18,9 @@ install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION share/doc/kvorum
 install(FILES ${here}/../systemd/kvorum.sysusers DESTINATION lib/sysusers.d RENAME kvorum.conf
         COMPONENT daemon EXCLUDE_FROM_ALL)
 install(DIRECTORY ${here}/../systemd/ DESTINATION lib/systemd/system COMPONENT daemon
-        EXCLUDE_FROM_ALL FILES_MATCHING PATTERN "*.service" PATTERN "*.timer")
+        EXCLUDE_FROM_ALL FILES_MATCHING PATTERN "*.service" PATTERN "*.timer" PATTERN "*witness*" EXCLUDE)
+install(FILES ${here}/../systemd/kvorum-witness@.service DESTINATION lib/systemd/system
+        COMPONENT tool EXCLUDE_FROM_ALL)
 install(PROGRAMS ${here}/../backup.sh ${here}/../restore-drill.sh DESTINATION lib/kvorum
         COMPONENT daemon EXCLUDE_FROM_ALL)
 install(DIRECTORY ${here}/../prometheus ${here}/../grafana DESTINATION share/kvorum

@@ -24,7 +24,8 @@ has kvorum /usr/bin/kvorumd /usr/lib/systemd/system/kvorum.service /usr/lib/sysu
     /usr/share/doc/kvorum/docs/operations/troubleshooting.md \
     /usr/lib/kvorum/backup.sh /usr/share/kvorum/prometheus/kvorum.rules.yaml /usr/share/kvorum/grafana/kvorum.json
 has kvorum-client /usr/bin/kvorumctl /usr/share/bash-completion/completions/kvorumctl \
-    /usr/share/zsh/vendor-completions/_kvorumctl /usr/share/fish/vendor_completions.d/kvorumctl.fish
+    /usr/share/zsh/vendor-completions/_kvorumctl /usr/share/fish/vendor_completions.d/kvorumctl.fish \
+    /usr/lib/systemd/system/kvorum-witness@.service
 has kvorum-dev /usr/include/kvorum-client/client/controller_client.h /usr/lib/cmake/Kvorum/KvorumConfig.cmake \
     /usr/share/kvorum/protos/kvorum/v1/stream.proto
 twice=$(for package in kvorum kvorum-client kvorum-dev; do files "$package"; done | sort | uniq -d)
