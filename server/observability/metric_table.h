@@ -190,7 +190,7 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
     {"kvorum_service_parked_partitions", kGauge, "topic, parked_by",
      "Partitions that the controller or an operator has taken out of service", ""},
     {"kvorum_service_crashes_total", kCounter, "topic",
-     "Leases that have expired during this leadership", ""},
+     "Expired leases and witnessed exits during this leadership", ""},
     {"kvorum_service_moves_total", kCounter, "topic, cause",
      "Changes of a partition's planned owner during this leadership", ""},
 
