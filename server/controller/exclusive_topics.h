@@ -65,7 +65,7 @@ class ExclusiveTopics {
   void Describe(TimePoint now, const MetadataImage& committed, v1::DataPlaneStatus& status) const;
 
  private:
-  // What the next assignment of a topic must know. See AssignmentHints and Assignment.
+  // The state that a topic's next assignment needs. See AssignmentHints and Assignment.
   struct TopicMemory {
     std::map<int32_t, BrokerId> chosen;
     std::set<BrokerId> recalled;

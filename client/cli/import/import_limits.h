@@ -8,7 +8,7 @@
 
 namespace kvorum::client::cli {
 
-// What the target namespace can hold. An import checks this first, because the controllers would
+// The limits of the target namespace. An import checks them first, because the controllers would
 // reject it only after part of it was written.
 struct ImportLimits {
   static constexpr int64_t kUnknown = std::numeric_limits<int64_t>::max();

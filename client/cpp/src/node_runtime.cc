@@ -93,7 +93,7 @@ void NodeRuntime::Supervise() {
   kind_.hand_over();
   membership_->Stop();
   ownership_.Close();
-  witness_.Close();  // only now is no shard in use
+  witness_.Close();  // last, because shards are in use until here
 }
 
 void NodeRuntime::Stop() {

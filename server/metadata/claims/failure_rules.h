@@ -13,7 +13,7 @@
 
 namespace kvorum {
 
-// What the leader knows about the process that holds one lease.
+// The leader's observations of the process that holds one lease.
 struct NodeHistory {
   BrokerId id;
   std::string name;
