@@ -14,6 +14,8 @@ namespace kvorum::sim {
 namespace {
 
 constexpr Duration kRetryDelay = std::chrono::milliseconds(200);
+// Short enough to race with the update that a restarted voter sends itself.
+constexpr Duration kRestartPollInterval = std::chrono::milliseconds(20);
 
 v1::QuorumVoter ToWire(const raft::Voter& voter) {
   v1::QuorumVoter wire;
@@ -179,6 +181,15 @@ void QuorumOperator::Move(SimController& machine) {
   world_.log.Hit(Mark::kVoterMoved);
   if (random_.OneIn(1, 2)) {
     ScheduleNext();
+    return;
+  }
+  Update(machine, /*awaits_restart=*/random_.OneIn(2, 3));
+}
+
+void QuorumOperator::Update(const SimController& machine, bool awaits_restart) {
+  if (awaits_restart && !machine.is_up() && !is_stopped_) {
+    is_busy_ = true;
+    world_.queue.After(kRestartPollInterval, [this, &machine] { Update(machine, true); });
     return;
   }
   v1::UpdateVoterRequest request;

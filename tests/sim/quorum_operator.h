@@ -38,6 +38,8 @@ class QuorumOperator {
   void Replace(SimController& machine);
   // It gets another address, which it must tell the quorum itself if the operator does not.
   void Move(SimController& machine);
+  // Sends the machine's new address. The leader refuses it while the machine is down.
+  void Update(const SimController& machine, bool awaits_restart);
   void HandOver(NodeId successor);
   // The disk of who is to lead gets slow for a while, so that it does not catch up in time.
   void SlowDown(SimController& successor);
