@@ -101,7 +101,7 @@ TEST(CommittedTailTest, HoldsTheBatchUntilItIsFirstRead) {
   history.AddControl();
   const CommittedUpdate commit = history.AddPuts(30, 100);
   const auto holders = commit.payload.use_count();
-  const TailEntryPtr entry = MakeTailEntry(commit, kGeneration, 500);
+  const TailEntryPtr entry = MakeTailEntry(commit, kGeneration, 2000);
   EXPECT_EQ(commit.payload.use_count(), holders + 1);
   EXPECT_EQ(entry->bytes, commit.payload->size() + TailEntry::kOverheadBytes);
 
