@@ -14,13 +14,10 @@ import threading
 import unittest
 from pathlib import Path
 
-import grpc
-
 from from_clone import BIN, kvorum, v1
 from harness import CALL_TIMEOUT_S, Quorum, run, wait_for
+from harness.grpc_fork import FORK_HANGS
 
-# Debian 13's python3-grpcio waits for its own poller thread before a fork, with or without this client.
-FORK_HANGS = grpc.__version__.startswith("1.51.") and sys.version_info >= (3, 13)
 # Runs in a new process, because this one has clients of other tests.
 FORKING = """
 import os, signal, sys, traceback

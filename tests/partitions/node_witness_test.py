@@ -12,6 +12,7 @@ import unittest
 from pathlib import Path
 
 from fleet import Member, start_witness
+from harness.grpc_fork import FORK_HANGS
 from node_test import LANGUAGE, LONG_LEASE_S, SHORT_LEASE_S, Scenario
 
 # Standbys and loads travel only with renewals, which a node sends three times in each lease.
@@ -56,8 +57,6 @@ class WitnessTest(Scenario):
             self.witness = start_witness(self.quorum, self.path)
             self.await_connection()
             self.assert_lease_lasts(f"the witness got {end.name}")
-        a.ask("fork")
-        self.assert_lease_lasts("a fork")
         child = int(a.ask("spawn")[0])
         self.addCleanup(kill_child, child)
         self.assertEqual(len(a.owned(count=2)), 1)
@@ -66,6 +65,15 @@ class WitnessTest(Scenario):
         a.kill()
         self.fleet.await_shares(b, count=2)
         self.assertIn("sleep", Path(f"/proc/{child}/cmdline").read_text(), "the report has waited for the child")
+
+    @unittest.skipIf(LANGUAGE == "python" and FORK_HANGS, "this gRPC hangs in fork while a channel is open")
+    def test_the_exit_of_a_forked_child_ends_no_lease(self) -> None:
+        a, b = self.start_pair("")
+        self.await_connection()
+        a.ask("fork")
+        self.assert_lease_lasts("a fork")
+        a.kill()
+        self.fleet.await_shares(b, count=2)
 
     def test_an_exit_is_reported_after_an_outage_of_the_controllers(self) -> None:
         a, b = self.start_pair("ephemeral")
