@@ -1,5 +1,6 @@
 #include "client/record_text.h"
 
+#include <absl/strings/escaping.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <google/protobuf/text_format.h>
@@ -255,17 +256,11 @@ std::string ValueText(std::string_view text) {
 }
 
 std::string IdText(const std::string& bytes) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  text.reserve(2 * bytes.size() + 4);
-  const bool uuid = bytes.size() == 16;
-  for (size_t i = 0; i < bytes.size(); ++i) {
-    if (uuid && (i == 4 || i == 6 || i == 8 || i == 10)) {
-      text += '-';
+  std::string text = absl::BytesToHexString(bytes);
+  if (bytes.size() == 16) {  // a UUID
+    for (const size_t position : {8, 13, 18, 23}) {
+      text.insert(position, 1, '-');
     }
-    const auto byte = static_cast<unsigned char>(bytes[i]);
-    text += kDigits[byte >> 4];
-    text += kDigits[byte & 0xf];
   }
   return text;
 }
