@@ -33,6 +33,12 @@ void ExpectVersion(const WriteConditions& conditions, Request& request) {
   }
 }
 
+// A plain put costs both sides less than a transaction, but can check only the version.
+bool NeedsTransaction(const WriteConditions& conditions) {
+  return conditions.guard != nullptr || conditions.expected_writes.has_value() ||
+         conditions.ttl.has_value();
+}
+
 v1::ListEntriesRequest MakeListRequest(const ScanOptions& options, bool count_only) {
   v1::ListEntriesRequest request;
   request.set_prefix(options.prefix);
@@ -92,6 +98,18 @@ Kvorum::~Kvorum() { Close(); }
 void Kvorum::Close() { sessions_->Close(); }
 
 Result<int64_t> Kvorum::Put(std::string key, std::string value, const WriteConditions& conditions) {
+  if (!NeedsTransaction(conditions)) {
+    if (sessions_->is_closed()) {
+      return ClosedError();
+    }
+    v1::PutEntryRequest request;
+    request.set_namespace_(options_.name_space);
+    request.set_key(std::move(key));
+    request.set_value(std::move(value));
+    ExpectVersion(conditions, request);
+    const Result<v1::PutEntryResponse> put = client_.PutEntry(std::move(request));
+    return put.ok() ? Result<int64_t>(put->version()) : put.error();
+  }
   Transaction write = Conditional(key, conditions);
   write.Put(std::move(key), std::move(value), conditions.ttl);
   v1::Operation& operation = *write.request_.mutable_operations(0);
@@ -99,12 +117,6 @@ Result<int64_t> Kvorum::Put(std::string key, std::string value, const WriteCondi
     ExpectVersion(conditions, *operation.mutable_put_entry());
   } else {
     ExpectVersion(conditions, *operation.mutable_put_expiring_entry());
-  }
-  // A plain put costs both sides less than a transaction.
-  if (operation.has_put_entry() && write.request_.preconditions().empty() &&
-      !write.error_.has_value() && !sessions_->is_closed()) {
-    const auto put = client_.PutEntry(std::move(*operation.mutable_put_entry()));
-    return put.ok() ? Result<int64_t>(put->version()) : put.error();
   }
   const Result<CommitResult> written = std::move(write).Commit();
   if (!written.ok()) {
