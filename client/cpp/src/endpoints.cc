@@ -92,6 +92,10 @@ std::vector<std::string> Endpoints::Candidates() const {
   return members_ == nullptr ? configured_ : members_->Candidates();
 }
 
+bool Endpoints::HasOneAddress() const {
+  return configured_.size() == 1 && (members_ == nullptr || !members_->HasLearned());
+}
+
 std::string Endpoints::Preferred() const {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (!leader_.empty()) {

@@ -35,6 +35,11 @@ std::vector<std::string> MemberFinder::Candidates() const {
   return all;
 }
 
+bool MemberFinder::HasLearned() const {
+  const std::scoped_lock lock(mutex_);
+  return !learned_.empty();
+}
+
 // The configured endpoints come first, and only they can change the identity.
 void MemberFinder::Search() {
   const std::vector<std::string> candidates = Candidates();

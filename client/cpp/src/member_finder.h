@@ -24,6 +24,7 @@ class MemberFinder {
   void RefreshIfDue();
   // Returns the configured endpoints and then the learned ones.
   std::vector<std::string> Candidates() const;
+  bool HasLearned() const;
 
  private:
   void Search();

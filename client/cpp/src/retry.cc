@@ -35,8 +35,7 @@ class CallLoop {
         last_retry_(plan.deadline - std::min(kRetryReserve, (plan.deadline - Clock::now()) / 10)),
         free_moves_(MaxFreeMoves()),
         first_lost_(plan.first_attempt),
-        forwards_(plan.pinned_endpoint.empty() && endpoints.configured().size() == 1 &&
-                  endpoints.Candidates().size() == 1) {}
+        forwards_(plan.pinned_endpoint.empty() && endpoints.HasOneAddress()) {}
 
   Result<std::string> Run() {
     while (true) {

@@ -55,6 +55,8 @@ class Endpoints {
   const std::vector<std::string>& configured() const { return configured_; }
   // Returns the configured endpoints and then the learned ones.
   std::vector<std::string> Candidates() const;
+  // Returns true if one endpoint is configured and no other has been learned.
+  bool HasOneAddress() const;
 
   // The leader as far as known, else the endpoint whose turn it is. Empty: none configured.
   std::string Preferred() const;
