@@ -142,9 +142,11 @@ class WritePipeline::Stream {
     if (!has_work_.wait_for(lock, kMaxIdleTime, has_work)) {
       is_closed_ = true;
     }
-    lock.unlock();
-    std::this_thread::yield();  // lets the callers that are ready to run join this message
-    lock.lock();
+    if (!is_closed_) {
+      lock.unlock();
+      std::this_thread::yield();  // lets the callers that are ready to run join this message
+      lock.lock();
+    }
     if (is_closed_) {
       return std::nullopt;
     }

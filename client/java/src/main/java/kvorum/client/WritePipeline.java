@@ -105,7 +105,9 @@ final class WritePipeline extends ClientCall.Listener<WriteResponse> {
   }
 
   private void flush() {
-    Thread.yield(); // lets the callers that are ready to run join this message
+    if (!isRetired) {
+      Thread.yield(); // lets the callers that are ready to run join this message
+    }
     isFlushDue.set(false);
     if (isRetired) {
       for (BatchedCall write = waiting.poll(); write != null; write = waiting.poll()) {
