@@ -20,10 +20,10 @@ class ExpiringEntriesTest : public ControllerFixture {
     config.max_idle_interval = {};
   }
 
-  static v1::PutExpiringEntryRequest Expiring(const std::string& key, int64_t seconds) {
+  static v1::PutExpiringEntryRequest Expiring(const std::string& key, int64_t ttl_seconds) {
     v1::PutExpiringEntryRequest request;
     request.set_key(key);
-    request.mutable_ttl()->set_seconds(seconds);
+    request.mutable_ttl()->set_seconds(ttl_seconds);
     return request;
   }
   bool Has(const std::string& key) { return controller().latest()->entries().Find(key) != nullptr; }
