@@ -58,9 +58,18 @@ run_in_conda() {
     return "$status"
 }
 
+# Docker finds Compose only in a directory of plugins, so this run gets a configuration directory of its own.
+add_compose() {
+    add_from_conda docker-compose || return
+    export DOCKER_CONFIG=$PWD/build/docker-compose
+    ln -sfn bin "$DOCKER_CONFIG/cli-plugins"
+    echo '{}' >"$DOCKER_CONFIG/config.json" # Podman fails without this file
+}
+
 run_slow() {
     local status=0
     type -P traefik >/dev/null || add_from_conda traefik || echo "nightly: the tests with traefik will be skipped." >&2
+    docker compose version &>/dev/null || add_compose || echo "nightly: the tests with Compose will be skipped." >&2
     build release
     cmake --build --preset release --target benchmarks || status=1
     run_tests release --label-regex slow --exclude-regex '^(kafka|pulsar)_' || status=1
