@@ -364,9 +364,11 @@ void Node::HandleTimer(Now now) {
   if (executor_.failed()) {
     return;
   }
+  // The removal comes first, so that the controller deletes the voter's Kafka entry in this turn.
+  // With its entry, the voter would not return after a rollback of the files (raft rule M9).
+  MaybeRemoveRetiredVoter(now);
   if (serving_state_.IsActiveController()) {
     controller_.HandleTimer(now);
-    MaybeRemoveRetiredVoter(now);
   } else if (!core_.is_transferring() && serving_state_.MustRest()) {
     controller_.ExpireWaits(now);
   }

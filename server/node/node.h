@@ -165,7 +165,7 @@ class Node {
   void MaybeFinishDraining(Now now);
   void PublishLeader();
   void MaybePromote(Now now, const raft::FetchRequest& fetch);
-  void MaybeRemoveRetiredVoter(Now now);  // REQUIRES: this is the active controller
+  void MaybeRemoveRetiredVoter(Now now);
 
   const StepRaft step_raft_ = [this](Now now, raft::Event event) { Step(now, std::move(event)); };
   NodeConfig config_;

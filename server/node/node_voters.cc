@@ -14,6 +14,9 @@ void Node::MaybePromote(Now now, const raft::FetchRequest& fetch) {
 }
 
 void Node::MaybeRemoveRetiredVoter(Now now) {
+  if (!serving_state_.IsActiveController()) {
+    return;
+  }
   if (const auto step =
           promotions_.NextRemoval(now.now, core_, peers_, applier_.image()->kafka())) {
     requests_.ChangeQuorum(now, *step, {}, "controller.quorum.voters",

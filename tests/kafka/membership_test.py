@@ -5,6 +5,7 @@ Usage: membership_test.py BIN_DIR [TEST ...]
 """
 import json
 import shutil
+import signal
 import socket
 import sys
 import threading
@@ -206,6 +207,20 @@ class MembershipTest(unittest.TestCase):
         self.world.await_idle_records(6)
         self.await_voters(A)
         self.world.restart(B)
+        self.world.check()
+
+    def test_a_voter_returns_if_the_leader_dies_just_after_removing_it(self):
+        self.found("static,2")
+        self.quorum.ctl("quorum", "transfer-leadership", str(A))
+        self.quorum.nodes[B].freeze()  # A gets the longer log, so it wins the next election
+        self.quorum.nodes[A].expect("check_quorum_failed", len(self.quorum.nodes[A].find("check_quorum_failed")) + 1)
+        self.quorum.unlisted = {B}
+        self.world.restart(A)
+        self.quorum.nodes[B].popen.send_signal(signal.SIGCONT)
+        self.quorum.nodes[A].expect(f"removed voter node={B}")
+        self.quorum.nodes[A].kill()
+        self.quorum.unlisted = set()
+        self.world.start(A)
         self.world.check()
 
     def test_a_late_kraft_controller_keeps_its_epoch_and_joins(self):
