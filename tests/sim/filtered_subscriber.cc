@@ -56,7 +56,8 @@ Offset FilteredSubscriber::applied_end() const {
 std::optional<BookmarkCount> FilteredSubscriber::bookmarks() const {
   return stream_ == nullptr
              ? std::nullopt
-             : std::optional(BookmarkCount{stream_->serial(), checker_->bookmarks()});
+             : std::optional(
+                   BookmarkCount{stream_->serial(), checker_->bookmarks(), stream_->ServerTime()});
 }
 
 void FilteredSubscriber::Later(Duration delay, void (FilteredSubscriber::*task)()) {

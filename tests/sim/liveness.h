@@ -65,7 +65,7 @@ class Liveness {
   // By actor; nullopt: without a stream at the moment.
   using BookmarkCounts = std::map<int, std::optional<BookmarkCount>>;
   BookmarkCounts CountBookmarks() const;
-  void CheckBookmarks(const BookmarkCounts& before, Duration length) const;
+  void CheckBookmarks(const BookmarkCounts& before) const;
   // What is still missing; empty: nothing.
   std::string Missing();
   std::string MissingInCore() const;

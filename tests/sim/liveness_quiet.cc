@@ -66,16 +66,17 @@ Liveness::BookmarkCounts Liveness::CountBookmarks() const {
   return counts;
 }
 
-// Whoever was on one stream for `length` has got a bookmark in each interval, whatever else came.
-void Liveness::CheckBookmarks(const BookmarkCounts& before, Duration length) const {
+// A subscriber that stayed on one stream must have received a bookmark in each interval.
+void Liveness::CheckBookmarks(const BookmarkCounts& before) const {
   // A tick comes late by a turn, and there are two in an interval.
   const Duration interval = world_.options.bookmark_interval + world_.options.max_turn_delay * 4;
-  const int64_t least = length / interval - 2;
   for (const auto& [actor, now] : CountBookmarks()) {
     const std::optional<BookmarkCount>& then = before.at(actor);
     if (!then.has_value() || !now.has_value() || then->stream != now->stream) {
       continue;
     }
+    const Duration length = now->server_time - then->server_time;
+    const int64_t least = length / interval - 2;
     KVORUM_CHECK(now->count - then->count >= least,
                  "liveness: L5: {} bookmarks came to {} in {} ms, at least {} are due",
                  now->count - then->count, actor,
@@ -114,7 +115,7 @@ void Liveness::CheckStaysQuiet() {
                  "invariant 40 Bounded: node {} takes {} turns per second while nothing happens",
                  id, per_second);
   }
-  CheckBookmarks(bookmarks, length);
+  CheckBookmarks(bookmarks);
 }
 
 }  // namespace kvorum::sim

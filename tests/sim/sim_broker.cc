@@ -28,7 +28,8 @@ SimBroker::SimBroker(World& world, ClientChecker& checker, int id, Random random
 std::optional<BookmarkCount> SimBroker::bookmarks() const {
   return stream_ == nullptr
              ? std::nullopt
-             : std::optional(BookmarkCount{stream_->serial(), stream_checker_->bookmarks()});
+             : std::optional(BookmarkCount{stream_->serial(), stream_checker_->bookmarks(),
+                                           stream_->ServerTime()});
 }
 
 Offset SimBroker::applied_end() const {

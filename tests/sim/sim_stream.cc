@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "server/base/check.h"
+#include "tests/sim/sim_controller.h"
 #include "tests/sim/sim_process.h"
 
 namespace kvorum::sim {
@@ -13,6 +14,10 @@ constexpr size_t kPipeMessages = 3;
 constexpr Duration kStalledRetry = std::chrono::milliseconds(50);
 
 }  // namespace
+
+TimePoint SimStream::ServerTime() const {
+  return world_.controllers.at(server_.node)->clock().ToLocal(world_.queue.now());
+}
 
 void SimStream::Deliver(const publish::Delivery& delivery) {
   KVORUM_CHECK(!outstanding_, "invariant 40 Bounded: two deliveries on one stream");

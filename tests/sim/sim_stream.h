@@ -38,6 +38,7 @@ class SimStream : public publish::SubscriberSink, public std::enable_shared_from
   uint64_t serial() const { return serial_; }
 
   const ProcessId& server() const { return server_; }
+  TimePoint ServerTime() const;
 
   // Server side.
   void Deliver(const publish::Delivery& delivery) override;

@@ -16,6 +16,7 @@ namespace kvorum::sim {
 struct BookmarkCount {
   uint64_t stream = 0;
   int64_t count = 0;
+  TimePoint server_time;  // the server's clock, which drifts, paces the bookmarks
 };
 
 // What holds of every subscription, whatever it asked to see: the order of its updates, and where
