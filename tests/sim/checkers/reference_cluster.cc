@@ -56,6 +56,7 @@ std::set<int32_t> ReferenceCluster::ActiveBrokers() const {
 ChangeCause ReferenceCluster::MakeCause() const {
   ChangeCause cause;
   cause.active = ActiveBrokers();
+  cause.stalled = stalled_;
   cause.move_waits_for_all = metadata_level() < 7;
   cause.tracks_eligible =
       metadata_level() < 7 || !is_kafka() || LevelOf("eligible.leader.replicas.version") > 0;
@@ -105,7 +106,9 @@ ReferencePartition ReferenceCluster::NewPartition(const Ids& replicas) const {
   }
   RequireModel(!replicas.empty() && Has(partition.isr, replicas.front()),
                fmt::format("the first of new replicas {} is fenced", replicas));
-  partition.leader = replicas.front();
+  const auto healthy = std::find_if(partition.isr.begin(), partition.isr.end(),
+                                    [this](int32_t id) { return !stalled_.contains(id); });
+  partition.leader = healthy == partition.isr.end() ? replicas.front() : *healthy;
   return partition;
 }
 
@@ -305,9 +308,10 @@ void ReferenceCluster::Drain(int32_t broker, const v1::DrainBrokerResponse& resp
     for (const ReferencePartition& partition : topic.partitions) {
       const bool is_leading = partition.leader == broker;
       remaining += is_leading ? 1 : 0;
-      RequireModel(!is_leading ||
-                       std::all_of(partition.isr.begin(), partition.isr.end(),
-                                   [&](int32_t member) { return cause.drained.contains(member); }),
+      const auto is_avoided = [&](int32_t member) {
+        return cause.drained.contains(member) || cause.stalled.contains(member);
+      };
+      RequireModel(!is_leading || std::ranges::all_of(partition.isr, is_avoided),
                    fmt::format("drained broker {} goes on leading {}: {}", broker, topic.name,
                                ToText(partition)));
     }

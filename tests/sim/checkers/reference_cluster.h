@@ -124,6 +124,7 @@ class ReferenceCluster {
   const Configs& configs_;
   EventLog& log_;
   std::map<int32_t, Broker> brokers_;
+  std::set<int32_t> stalled_;
   std::map<std::string, int32_t> features_;
   std::map<std::string, Topic> topics_;  // by id, bytes
   std::deque<v1::PartitionChangeRecord> changes_;

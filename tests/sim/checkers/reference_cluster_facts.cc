@@ -166,6 +166,11 @@ void ReferenceCluster::ApplyForeign(const std::vector<v1::MetadataRecord>& recor
     } else if (record.has_unregister_broker()) {
       RequireInNoList(record.unregister_broker().broker_id());
       brokers_.erase(record.unregister_broker().broker_id());
+    } else if (record.has_stalled_brokers()) {
+      stalled_.clear();
+      for (const auto& broker : record.stalled_brokers().brokers()) {
+        stalled_.insert(broker.broker_id());
+      }
     } else if (record.has_feature_level()) {
       // What a new cluster begins with.
       RequireModel(features_.empty() && brokers_.empty() && topics_.empty(),

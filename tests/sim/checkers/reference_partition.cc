@@ -236,10 +236,13 @@ class ChangeRules {
 
   bool IsActive(int32_t id) const { return id != cause_.leaving && cause_.active.contains(id); }
 
-  // Of `ids`: the active ones, drained ones only where there is no other.
+  // Of `ids`: the active ones, drained and stalled ones only where there is no other.
+  // A stall alone does not cost a broker its leadership.
   Ids MayLead(const Ids& ids) const {
     const Ids active = Those(ids, [this](int32_t id) { return IsActive(id); });
-    const Ids wanted = Those(active, [this](int32_t id) { return !cause_.drained.contains(id); });
+    const Ids wanted = Those(active, [this](int32_t id) {
+      return !cause_.drained.contains(id) && (id == before_.leader || !cause_.stalled.contains(id));
+    });
     return wanted.empty() ? active : wanted;
   }
 

@@ -73,6 +73,7 @@ struct ReplicaMove {
 struct ChangeCause {
   std::set<int32_t> active;  // registered, unfenced, not shutting down
   std::set<int32_t> drained;
+  std::set<int32_t> stalled;
   size_t min_insync = 1;          // as the configs say
   int32_t leaving = -1;           // is in sync no more, and leads nothing
   bool has_lost = false;          // it may lack what it once had
