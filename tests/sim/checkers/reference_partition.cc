@@ -236,8 +236,8 @@ class ChangeRules {
 
   bool IsActive(int32_t id) const { return id != cause_.leaving && cause_.active.contains(id); }
 
-  // Of `ids`: the active ones, drained and stalled ones only where there is no other.
-  // A stall alone does not cost a broker its leadership.
+  // Returns the active brokers in `ids`. Drained and stalled brokers are included only if no other
+  // is active. The current leader does not count as stalled.
   Ids MayLead(const Ids& ids) const {
     const Ids active = Those(ids, [this](int32_t id) { return IsActive(id); });
     const Ids wanted = Those(active, [this](int32_t id) {
