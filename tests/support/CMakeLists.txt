@@ -5,6 +5,10 @@ kvorum_library(kvorum_source_path SOURCES ${CMAKE_CURRENT_BINARY_DIR}/source_pat
 foreach(module wall_clock thread_limit)
   add_library(kvorum_${module} MODULE preload/${module}.cc)
   target_link_libraries(kvorum_${module} PRIVATE kvorum_flags ${CMAKE_DL_LIBS})
+  if(KVORUM_SANITIZE)  # shell scripts load them too, without a sanitizer's runtime
+    target_compile_options(kvorum_${module} PRIVATE -fno-sanitize=all)
+    target_link_options(kvorum_${module} PRIVATE -fno-sanitize=all)
+  endif()
   set_target_properties(kvorum_${module} PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY
                                                     ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 endforeach()
