@@ -32,7 +32,9 @@ for preset in "${presets[@]}"; do
   fi
   log="log_path=$reports/$preset"
   # Tests that set a wall clock load it before the sanitizer, which does no harm: it has no malloc.
-  ASAN_OPTIONS=$log:verify_asan_link_order=0 UBSAN_OPTIONS=$log:print_stacktrace=1 TSAN_OPTIONS=$log \
+  # Clang's allocator would read that clock to time its releases of memory, which deadlocks in dlsym.
+  asan_options=verify_asan_link_order=0:allocator_release_to_os_interval_ms=-1
+  ASAN_OPTIONS=$log:$asan_options UBSAN_OPTIONS=$log:print_stacktrace=1 TSAN_OPTIONS=$log \
     tests/tools/run_ctest.py --preset "$preset" --label-exclude "$labels" --exclude-regex "$leave_out" \
       --parallel 2 "$@" ||
     failed+=("tests under $preset")
