@@ -52,20 +52,4 @@
     <dependency><groupId>org.assertj</groupId><artifactId>assertj-core</artifactId></dependency>
     <dependency><groupId>org.awaitility</groupId><artifactId>awaitility</artifactId></dependency>
   </dependencies>
-
-  <!-- Pulsar's POM names these third-party repositories. An entry with the same id replaces each. -->
-  <repositories>
-    <repository>
-      <id>confluent</id>
-      <url>https://repo.maven.apache.org/maven2</url>
-      <releases><enabled>false</enabled></releases>
-      <snapshots><enabled>false</enabled></snapshots>
-    </repository>
-    <repository>
-      <id>maven.restlet.org</id>
-      <url>https://repo.maven.apache.org/maven2</url>
-      <releases><enabled>false</enabled></releases>
-      <snapshots><enabled>false</enabled></snapshots>
-    </repository>
-  </repositories>
 </project>

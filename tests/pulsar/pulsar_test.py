@@ -59,7 +59,7 @@ managedLedgerMinLedgerRolloverTimeMinutes=0
 
 def maven(project: Path, *arguments: str) -> None:
     done = try_run("mvn", "--batch-mode", "--quiet", f"-Dmaven.repo.local={WORK / 'repository'}", f"-Doutput={WORK}",
-                   "--file", project, *arguments)
+                   "--global-settings", TOP / "client/java/pulsar/central-only.xml", "--file", project, *arguments)
     if done.returncode:
         is_offline = "Could not transfer artifact" in done.stdout and "from/to central" in done.stdout
         print(done.stdout, "skipped: Maven Central is unreachable" if is_offline else "", sep="\n")

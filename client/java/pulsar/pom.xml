@@ -23,8 +23,7 @@
       <artifactId>kvorum-client</artifactId>
       <version>${project.version}</version>
     </dependency>
-    <!-- Without Pulsar's dependencies, because Maven would also search Pulsar's own list of
-         repositories for them, and would mix their versions into the client's. -->
+    <!-- Without Pulsar's dependencies, because Maven would mix their versions into the client's. -->
     <dependency>
       <groupId>org.apache.pulsar</groupId>
       <artifactId>pulsar-metadata</artifactId>
@@ -51,22 +50,6 @@
       <scope>provided</scope>
     </dependency>
   </dependencies>
-
-  <!-- Pulsar's POM names these third-party repositories. An entry with the same id replaces each. -->
-  <repositories>
-    <repository>
-      <id>confluent</id>
-      <url>https://repo.maven.apache.org/maven2</url>
-      <releases><enabled>false</enabled></releases>
-      <snapshots><enabled>false</enabled></snapshots>
-    </repository>
-    <repository>
-      <id>maven.restlet.org</id>
-      <url>https://repo.maven.apache.org/maven2</url>
-      <releases><enabled>false</enabled></releases>
-      <snapshots><enabled>false</enabled></snapshots>
-    </repository>
-  </repositories>
 
   <build>
     <directory>${output}/pulsar</directory>
