@@ -75,6 +75,20 @@ public class ProviderTest {
   }
 
   @Test
+  public void callsWaitForAllEarlierEqualPuts() {
+    int burst = 200;
+    for (int i = 0; i < burst; i++) {
+      store.put("/burst", DATA, Optional.empty());
+    }
+    byte[] other = "other".getBytes(UTF_8);
+    assertEquals(store.put("/burst", other, Optional.empty()).join().getVersion(), burst);
+    for (int i = 0; i < burst; i++) {
+      store.put("/burst", DATA, Optional.empty());
+    }
+    assertEquals(store.get("/burst").join().orElseThrow().getStat().getVersion(), 2 * burst);
+  }
+
+  @Test
   public void onlyTheFirstCreateAfterEachDeleteSucceeds() {
     List<CompletableFuture<Boolean>> outcomes = new ArrayList<>();
     for (int i = 0; i < 30; i++) {

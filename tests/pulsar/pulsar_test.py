@@ -10,7 +10,7 @@ import sys
 import unittest
 from pathlib import Path
 
-from harness import TOP, Process, Quorum, run, try_run, wait_for
+from harness import TOP, Process, Quorum, Relay, run, try_run, wait_for
 
 BIN, WORK = (Path(sys.argv.pop(1)).resolve() for _ in range(2))
 HERE = Path(__file__).resolve().parent
@@ -98,13 +98,25 @@ class PulsarTest(unittest.TestCase):
         self.assertEqual(set(re.findall(r">(.+)=$", text, re.MULTILINE)), {"central"})
         self.assertLessEqual(set(re.findall(r"https?\\://([^/]+)", text)), {"repo.maven.apache.org", "repo1.maven.org"})
 
-    def test_pulsars_store_tests_pass(self) -> None:
-        quorum = self.start_quorum(3)
-        suite = java(quorum, "StoreSuite", quorum.endpoints, log_level="off")
+    def run_store_tests(self, quorum: Quorum, endpoints: str, *classes: str) -> Process:
+        suite = java(quorum, "StoreSuite", endpoints, *classes, log_level="off")
         status = suite.wait(timeout=3000)
         self.assertEqual(status, 0, "".join(line for line in suite.lines if not line.startswith("PASSED")))
+        return suite
+
+    def test_pulsars_store_tests_pass(self) -> None:
+        quorum = self.start_quorum(3)
+        suite = self.run_store_tests(quorum, quorum.endpoints)
         self.assertEqual(len(suite.find(r"^PASSED org\.apache\.")), PULSAR_TEST_COUNT)
         self.assertTrue(suite.find(r"^PASSED ProviderTest\."))
+
+    def test_burst_of_new_ledgers_succeeds_over_a_slow_link(self) -> None:
+        """The generator starts 4,000 equal puts of one path. One at a time, they would exceed the timeout of 30 s."""
+        quorum = self.start_quorum(1)
+        link = quorum.enter_context(Relay(quorum.endpoints))
+        link.response_delay_s = 0.02
+        suite = self.run_store_tests(quorum, link.address, "bookkeeper.PulsarLedgerIdGeneratorTest")
+        self.assertTrue(suite.find(r"^PASSED .*\.testGenerateLedgerId "))
 
     def test_caches_are_cleared_when_a_restore_ends_the_watch(self) -> None:
         quorum = self.start_quorum(1, secure=True)

@@ -54,16 +54,17 @@ public final class KvorumMetadataStore extends AbstractMetadataStore {
     var tree = new Tree(connection);
     ByteString value = data == null ? ByteString.EMPTY : ByteString.copyFrom(data);
     boolean isSequential = options.contains(CreateOption.Sequential);
+    boolean isEphemeral = options.contains(CreateOption.Ephemeral);
     Callable<Stat> put = () -> {
       String key = isSequential ? tree.nextInSequence(path) : path;
-      Stat stat = tree.put(key, value, version, options.contains(CreateOption.Ephemeral));
+      Stat stat = tree.put(key, value, version, isEphemeral);
       if (stat.isFirstVersion()) {
         invalidateAncestors(key);
       }
       return stat;
     };
-    boolean isCreate = version.equals(Optional.of(-1L));
-    return isSequential ? operations.run(put) : operations.put(path, isCreate, put);
+    return isSequential ? operations.run(put)
+        : operations.put(path, List.of(value, version, isEphemeral), put);
   }
 
   @Override

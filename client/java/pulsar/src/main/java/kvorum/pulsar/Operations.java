@@ -10,10 +10,8 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicReference;
 import org.apache.pulsar.metadata.api.MetadataStoreException;
 import org.apache.pulsar.metadata.api.MetadataStoreException.AlreadyClosedException;
-import org.apache.pulsar.metadata.api.MetadataStoreException.BadVersionException;
 
 /**
  * Runs blocking operations on pools of threads. An operation waits for the earlier writes of its
@@ -22,12 +20,22 @@ import org.apache.pulsar.metadata.api.MetadataStoreException.BadVersionException
 final class Operations implements AutoCloseable {
   private static final int THREAD_COUNT = 64;
 
+  /**
+   * Consecutive equal writes of one path. Pulsar can start thousands at once, so they wait only for
+   * the first of them, and then proceed in parallel.
+   *
+   * @param awaited what the newest write waits for, or null
+   * @param first completes when the first write has ended
+   * @param all completes when all writes have ended
+   */
+  private record Run(Object request, CompletableFuture<?> awaited, CompletableFuture<?> first,
+      CompletableFuture<?> all) {}
+
   private final ThreadPoolExecutor threads = newPool();
   /** Behind a burst of new ephemeral nodes, their deletes would let the session reach its limit. */
   private final ThreadPoolExecutor deleters = newPool();
   private final Executor callbacks;
-  /** Each completes with a time after which it has seen that the node exists, or with null. */
-  private final Map<String, CompletableFuture<Long>> lastWrites = new ConcurrentHashMap<>();
+  private final Map<String, Run> lastRuns = new ConcurrentHashMap<>();
   private final Set<CompletableFuture<?>> unfinished = ConcurrentHashMap.newKeySet();
 
   /** The futures complete on {@code callbacks}, so that Pulsar's code cannot block the pools. */
@@ -47,40 +55,17 @@ final class Operations implements AutoCloseable {
   }
 
   <T> CompletableFuture<T> read(String path, Callable<T> operation) {
-    return runAfter(lastWrites.get(path), threads, operation, () -> {});
+    Run last = lastRuns.get(path);
+    return runAfter(last == null ? null : last.all, threads, operation, () -> {});
   }
 
-  /**
-   * A create fails without a call if the node has been seen while it waited for its turn. Pulsar
-   * can start thousands of creates of one parent at once.
-   */
-  <T> CompletableFuture<T> put(String path, boolean isCreate, Callable<T> operation) {
-    long issued = System.nanoTime();
-    var done = new CompletableFuture<Long>();
-    CompletableFuture<Long> earlier = lastWrites.put(path, done);
-    var seenAfter = new AtomicReference<Long>();
-    return runAfter(earlier, threads, () -> {
-      Long known = earlier == null ? null : earlier.getNow(null);
-      if (isCreate && known != null && known - issued > 0) {
-        seenAfter.set(known);
-        throw new BadVersionException(path + " already exists");
-      }
-      long start = System.nanoTime();
-      try {
-        T result = operation.call();
-        seenAfter.set(start);
-        return result;
-      } catch (BadVersionException e) {
-        seenAfter.set(isCreate ? start : null);
-        throw e;
-      }
-    }, () -> endWrite(path, done, seenAfter.get()));
+  /** {@code request} must be equal only for puts that are interchangeable. */
+  <T> CompletableFuture<T> put(String path, Object request, Callable<T> operation) {
+    return write(path, request, threads, operation);
   }
 
   <T> CompletableFuture<T> delete(String path, Callable<T> operation) {
-    var done = new CompletableFuture<Long>();
-    return runAfter(
-        lastWrites.put(path, done), deleters, operation, () -> endWrite(path, done, null));
+    return write(path, new Object(), deleters, operation);
   }
 
   /** Runs an operation that depends on no earlier one. */
@@ -96,9 +81,17 @@ final class Operations implements AutoCloseable {
     unfinished.forEach(result -> result.completeExceptionally(new AlreadyClosedException()));
   }
 
-  private void endWrite(String path, CompletableFuture<Long> done, Long seenAfter) {
-    lastWrites.remove(path, done);
-    done.complete(seenAfter);
+  private <T> CompletableFuture<T> write(
+      String path, Object request, Executor pool, Callable<T> operation) {
+    var done = new CompletableFuture<Void>();
+    Run run = lastRuns.compute(path, (unused, last) -> {
+      if (last != null && last.request.equals(request)) {
+        return new Run(request, last.first, last.first, CompletableFuture.allOf(last.all, done));
+      }
+      return new Run(request, last == null ? null : last.all, done, done);
+    });
+    run.all.thenRun(() -> lastRuns.remove(path, run));
+    return runAfter(run.awaited, pool, operation, () -> done.complete(null));
   }
 
   private <T> CompletableFuture<T> runAfter(
