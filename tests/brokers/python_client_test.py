@@ -4,6 +4,7 @@ import asyncio
 import os
 import re
 import shutil
+import socket
 import threading
 import time
 import unittest
@@ -11,6 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from from_clone import BIN, kvorum, put, v1
 from harness import CALL_TIMEOUT_S, TOP, Quorum, wait_for
+from harness.relay import loopback
 
 
 def create(key):
@@ -54,6 +56,21 @@ class FailoverTest(unittest.TestCase):
         self.assertEqual(refused.exception.number("leader_id"), leader)
         self.leader.freeze()
         self.assertNotEqual(client.put_entry(create("after")).header.node_id, leader)
+
+    def test_the_connect_timeout_covers_a_connection_that_closed_while_idle(self):
+        leader = self.quorum.leader()
+        follower = leader % 3 + 1
+        address = self.quorum.addresses[follower]
+        client = self.enterContext(kvorum.Client([address, self.quorum.addresses[leader]], timeout=CALL_TIMEOUT_S,
+                                                 discovers_members=False))
+        put(client, "connects to both")
+        self.quorum.nodes[follower].kill()
+        # Like the old address of a replaced pod, this one neither answers nor refuses.
+        self.enterContext(socket.create_server(loopback(address)))
+        put(client, "lets gRPC notice the closed connection")
+        with self.assertRaises(kvorum.CallError) as failed:
+            client.get_entry(v1.GetEntryRequest(key="key"), endpoint=address)
+        self.assertEqual(failed.exception.code, "UNAVAILABLE")
 
 
 class OneControllerTest(unittest.TestCase):

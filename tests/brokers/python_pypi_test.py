@@ -23,6 +23,7 @@ MINIMUM = dict(re.findall(r'"(\w+)>=([\d.]+)"', DEPENDENCIES))
 FIRST_WHEEL = {12: "1.59.0", 13: "1.66.2", 14: "1.75.1"}
 # These depend on how gRPC handles threads, fork and failed connections.
 SENSITIVE_TESTS = {
+    "python_client_test.py": ["-k", "connect_timeout"],
     "python_lifecycle_test.py": ["-k", "fork", "-k", "workers", "-k", "dropped", "-k", "any_point"],
     "python_scenarios_test.py": ["-k", "entries", "-k", "watches", "-k", "close_releases"],
 }

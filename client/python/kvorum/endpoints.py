@@ -31,6 +31,14 @@ CHANNEL_OPTIONS: dict[str, int | str] = {
 }
 
 
+def _reconnect_options(connect_s: float) -> dict[str, int | str]:
+    """Applies the connect timeout when gRPC itself reopens, during a call, a connection that closed while idle.
+
+    gRPC's timeout is the larger of the two options. The margin lets the first probe of a channel time out before it.
+    """
+    return {"grpc.min_reconnect_backoff_ms": round(connect_s * 1000) + 100, "grpc.initial_reconnect_backoff_ms": 100}
+
+
 def parse_endpoints(given: str | Iterable[str]) -> list[str]:
     endpoints: dict[str, None] = {}
     for item in given.split(",") if isinstance(given, str) else given:
@@ -153,7 +161,7 @@ class Endpoints:
 
     async def _dial(self, endpoint: str, place: _Place, credentials: object) -> Connection | CallError:
         self._disconnect(place)
-        target, options = f"dns:///{endpoint}", list(self._options.items())
+        target, options = f"dns:///{endpoint}", list((_reconnect_options(place.connect_s) | self._options).items())
         channel = (grpc.insecure_channel(target, options) if credentials is None
                    else grpc.secure_channel(target, credentials, options))
         connection = Connection(self.loop, channel, credentials)
