@@ -118,7 +118,8 @@ TEST(EventLoopTest, UrgentTasksRunBetweenPortionsOfALongClientLane) {
     });
   }
   loop.Start(driver);
-  EXPECT_EQ(clients_before_urgent.get_future().get(), kPortion);
+  // A portion also ends after kMaxClientTime, for example if the thread is preempted.
+  EXPECT_LE(clients_before_urgent.get_future().get(), kPortion);
   loop.Stop();
   EXPECT_EQ(clients, kPortion * 2);
 }
