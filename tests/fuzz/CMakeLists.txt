@@ -1,7 +1,7 @@
 # Of the large libraries only what the parsers need: the fuzzer then builds in a few minutes.
 set(PARSED_BY
     client/cpp/src/call_timer.cc client/cpp/src/channels.cc client/flags/command_line.cc client/common/scram/scram.cc
-    client/flags/suggestions.cc client/cpp/src/member_finder.cc
+    client/flags/suggestions.cc client/cpp/src/failure.cc client/cpp/src/member_finder.cc
     client/cpp/src/endpoints.cc client/cpp/src/shown_text.cc client/cpp/src/status.cc client/cpp/src/time_point.cc
     client/cpp/src/transport_security.cc server/backup/backup_reader.cc server/backup/foreign_format.cc
     server/backup/sha256.cc server/net/listening_sockets.cc
