@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -69,8 +70,7 @@ void AddBusiest(const PlacedNodes& nodes, v1::TopicPlacement& placement) {
     sorted.push_back(&node);
   }
   std::ranges::stable_sort(sorted, std::greater<>(), &PlacedNode::use);
-  sorted.resize(std::min(sorted.size(), kMaxPlacedNodes));
-  for (const PlacedNode* node : sorted) {
+  for (const PlacedNode* node : std::span(sorted).first(std::min(sorted.size(), kMaxPlacedNodes))) {
     *placement.add_nodes() = *node;
   }
   placement.set_node_count(static_cast<int32_t>(nodes.size()));
