@@ -59,7 +59,8 @@ TEST(FailoverTest, AControllerThatWasKilledCatchesUpWhenItReturns) {
   read.mutable_options()->set_consistency(v1::CONSISTENCY_LOCAL);
   client::CallOptions there;
   there.endpoint = cluster.endpoint(leader);
-  const auto answer = client->GetEntry(read, there);
+  // The first client may still be in its reconnect backoff, and this call has only one attempt.
+  const auto answer = cluster.MakeClient()->GetEntry(read, there);
   ASSERT_TRUE(answer.ok()) << client::ToText(answer.error());
   EXPECT_EQ(answer->entry().value(), "y");
   EXPECT_EQ(answer->header().node_id(), leader + 1);
