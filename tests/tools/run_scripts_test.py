@@ -76,7 +76,7 @@ class RunScriptsTest(unittest.TestCase):
                                ("LockTest.IsFair|text", {"locks", "text_test"})):
             output, built = self.run_script(f"tests/run.sh -R {name}")
             self.assertEqual(built, programs)
-            self.assertIn("0 tests failed out of 1", output)
+            self.assertRegex(output, r"100% tests passed.* out of 1\n")
             self.assertNotIn("install --test", output)
 
     def test_an_unknown_name_fails_and_builds_nothing(self) -> None:
