@@ -171,7 +171,7 @@ class MembershipTest(unittest.TestCase):
 
     def test_add_controller_uses_the_real_host_of_a_wildcard_listener(self):
         self.found("dynamic,1")
-        port = self.world.box.free_address().split(":")[1]
+        port = self.world.box.reserve_port("0.0.0.0")
         self.quorum.kafka_addresses[B] = f"127.0.0.2:{port}"
         self.world.start(B)
         self.world.add_controller(B, "localhost")
