@@ -191,7 +191,10 @@ class MembershipTest(unittest.TestCase):
 
     def await_voters(self, *nodes):
         def voters():
-            return [voter["node_id"] for voter in self.quorum.ctl("quorum", "describe")["committed_voters"]]
+            answer = self.quorum.try_ctl("-o", "json", "quorum", "describe")
+            if answer.returncode != 0:  # a leader that removes itself causes an election
+                return None
+            return [voter["node_id"] for voter in json.loads(answer.stdout)["committed_voters"]]
         self.world.write()
         wait_for(lambda: voters() == list(nodes), nodes)
 
