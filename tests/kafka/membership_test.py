@@ -192,8 +192,9 @@ class MembershipTest(unittest.TestCase):
     def await_voters(self, *nodes):
         def voters():
             answer = self.quorum.try_ctl("-o", "json", "quorum", "describe")
-            if answer.returncode != 0:  # a leader that removes itself causes an election
+            if answer.returncode == 7:  # a leader that removes itself causes an election
                 return None
+            self.assertEqual(answer.returncode, 0, answer.stderr)
             return [voter["node_id"] for voter in json.loads(answer.stdout)["committed_voters"]]
         self.world.write()
         wait_for(lambda: voters() == list(nodes), nodes)
