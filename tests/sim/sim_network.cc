@@ -6,6 +6,7 @@
 
 #include "server/base/check.h"
 #include "tests/sim/checkers/checks.h"
+#include "tests/sim/checkers/lock_checker.h"
 #include "tests/sim/sim_process.h"
 
 namespace kvorum::sim {
@@ -31,6 +32,14 @@ void SimNetwork::Carry(NodeId from, NodeId to, Arrival arrival) {
     return;
   }
   world_.queue.After(DrawDelay(from, to), std::move(arrival));
+}
+
+void SimNetwork::CarryOrDuplicate(NodeId from, NodeId to, const Arrival& arrival) {
+  Carry(from, to, arrival);
+  if (random_.OneIn(world_.network_faults.duplicate_permille, 1000)) {
+    world_.log.Hit(Mark::kMessageDuplicated);
+    Carry(from, to, arrival);
+  }
 }
 
 void SimNetwork::HealLinks() {
@@ -96,10 +105,37 @@ void SimNetwork::SendRequest(ProcessId from, raft::SendRequest request) {
   waiting_[{from, call->sent_to}] = call->id;
   // Timed by the sender's own clock; the difference does not matter here.
   world_.queue.After(request.timeout, [this, call] { FailOnTimeout(call); });
-  Carry(from.node, call->to, [this, call] { Deliver(call); });
-  if (random_.OneIn(world_.network_faults.duplicate_permille, 1000)) {
-    world_.log.Hit(Mark::kMessageDuplicated);
-    Carry(from.node, call->to, [this, call] { Deliver(call); });
+  CarryOrDuplicate(from.node, call->to, [this, call] { Deliver(call); });
+}
+
+void SimNetwork::SendReadBarrier(ProcessId from, NodeId to, v1::ReadBarrierRequest request,
+                                 PeerTransport::BarrierDone done) {
+  constexpr Duration kTimeout = std::chrono::seconds(1);
+  const auto once = [this, from, done = std::move(done), is_done = std::make_shared<bool>(false)](
+                        absl::StatusOr<v1::ReadBarrierResponse> response) {
+    if (world_.FindProcess(from) != nullptr && !std::exchange(*is_done, true)) {
+      done(std::move(response));
+    }
+  };
+  world_.queue.After(kTimeout, [once] { once(absl::DeadlineExceededError("no barrier")); });
+  CarryOrDuplicate(from.node, to, [this, from, to, once, request = std::move(request)] {
+    DeliverBarrier(from.node, to, request, once);
+  });
+}
+
+void SimNetwork::DeliverBarrier(NodeId from, NodeId to, const v1::ReadBarrierRequest& request,
+                                const PeerTransport::BarrierDone& done) {
+  SimProcess* receiver = world_.RunningOn(to);
+  if (IsCut(from, to)) {
+    Carry(from, to, [=, this] { DeliverBarrier(from, to, request, done); });
+  } else if (receiver != nullptr) {
+    const auto respond = [=, this](const absl::StatusOr<v1::ReadBarrierResponse>& response) {
+      if (response.ok() && response->has_renewal() && response->renewal().code() == 0) {
+        world_.locks->OnRenewedForFollower(*receiver, request.renewal().session_id());
+      }
+      CarryOrDuplicate(to, from, [done, response] { done(response); });
+    };
+    receiver->Post([=](Now now) { receiver->node().HandleReadBarrier(now, request, respond); });
   }
 }
 
@@ -143,12 +179,9 @@ void SimNetwork::Deliver(const CallPtr& call) {
 void SimNetwork::Respond(SimProcess& process, const CallPtr& call, raft::RaftResponse response) {
   world_.checks->OnResponseSent(process, call->request, response);
   MaybeDamage(response);
-  const bool twice = random_.OneIn(world_.network_faults.duplicate_permille, 1000);
   const auto shared = std::make_shared<const raft::RaftResponse>(std::move(response));
-  for (int i = 0; i < (twice ? 2 : 1); ++i) {
-    Carry(process.id().node, call->from.node,
-          [this, call, shared] { DeliverResponse(call, *shared); });
-  }
+  CarryOrDuplicate(process.id().node, call->from.node,
+                   [this, call, shared] { DeliverResponse(call, *shared); });
 }
 
 void SimNetwork::MaybeDamage(raft::RaftResponse& response) {

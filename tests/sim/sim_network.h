@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "server/base/random.h"
+#include "server/node/ports.h"
 #include "server/raft/effects.h"
 #include "tests/sim/world.h"
 
@@ -22,6 +23,9 @@ class SimNetwork {
   SimNetwork(World& world, Random random) : world_(world), random_(random) {}
 
   void SendRequest(ProcessId from, raft::SendRequest request);
+  // `done` gets the first response, or a timeout. It is dropped if the sender has died.
+  void SendReadBarrier(ProcessId from, NodeId to, v1::ReadBarrierRequest request,
+                       PeerTransport::BarrierDone done);
 
   // Delivers `request` to `to` as a turn of its own, out of thin air. The checkers hold the
   // receiver to it if the message must change nothing.
@@ -50,6 +54,10 @@ class SimNetwork {
 
   // Brings a message over: late, never, or long after the link was mended.
   void Carry(NodeId from, NodeId to, Arrival arrival);
+  // Like Carry, but sometimes brings the message twice.
+  void CarryOrDuplicate(NodeId from, NodeId to, const Arrival& arrival);
+  void DeliverBarrier(NodeId from, NodeId to, const v1::ReadBarrierRequest& request,
+                      const PeerTransport::BarrierDone& done);
   Duration DrawDelay(NodeId from, NodeId to);
   // A batch with a changed byte now and then, as a broken peer would send it.
   void MaybeDamage(raft::RaftResponse& response);

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "tests/sim/checkers/checks.h"
-#include "tests/sim/checkers/lock_checker.h"
 #include "tests/sim/kafka/sim_listener.h"
 #include "tests/sim/sim_network.h"
 #include "tests/support/access.h"
@@ -188,43 +187,9 @@ void SimProcess::Send(raft::SendRequest request) {
   world_.network->SendRequest(id_, std::move(request));
 }
 
-// Lost where the link is cut at either end of the way; the caller then hears of it in time.
 bool SimProcess::SendReadBarrier(const raft::Voter& leader, v1::ReadBarrierRequest request,
                                  BarrierDone done) {
-  constexpr Duration kTimeout = std::chrono::seconds(1);
-  auto once =
-      [&world = world_, id = id_, done = std::move(done),
-       is_done = std::make_shared<bool>(false)](absl::StatusOr<v1::ReadBarrierResponse> response) {
-        if (world.FindProcess(id) != nullptr && !std::exchange(*is_done, true)) {
-          done(std::move(response));
-        }
-      };
-  world_.queue.After(kTimeout, [once] { once(absl::DeadlineExceededError("no barrier")); });
-  const NetworkFaults& faults = world_.network_faults;
-  const NodeId to = leader.key.node_id;
-  const Duration back = DrawBetween(random_, faults.min_delay, faults.max_delay);
-  world_.queue.After(
-      DrawBetween(random_, faults.min_delay, faults.max_delay),
-      [&world = world_, from = id_.node, to, back, once, request = std::move(request)] {
-        SimProcess* receiver = world.RunningOn(to);
-        if (receiver == nullptr || world.network->IsCut(from, to)) {
-          return;
-        }
-        receiver->Post([&world, receiver, from, to, back, once, request](Now now) {
-          receiver->node().HandleReadBarrier(
-              now, request,
-              [&world, receiver, from, to, back, once,
-               renewal = request.renewal()](absl::StatusOr<v1::ReadBarrierResponse> response) {
-                if (response.ok() && response->has_renewal() && response->renewal().code() == 0) {
-                  world.locks->OnRenewedForFollower(*receiver, renewal.session_id());
-                }
-                if (!world.network->IsCut(to, from)) {
-                  world.queue.After(back,
-                                    [once, response = std::move(response)] { once(response); });
-                }
-              });
-        });
-      });
+  world_.network->SendReadBarrier(id_, leader.key.node_id, std::move(request), std::move(done));
   return true;
 }
 
