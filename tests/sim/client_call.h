@@ -8,6 +8,7 @@
 #include "absl/status/statusor.h"
 #include "server/base/random.h"
 #include "server/controller/commands.h"
+#include "tests/sim/checkers/reply_checker.h"
 #include "tests/sim/sim_process.h"
 #include "tests/sim/world.h"
 
@@ -30,27 +31,38 @@ struct ClientCall {
   NodeId to;
   Duration timeout{};
   bool is_command = false;  // waits while the node does not accept commands
+  Duration held_for{};      // by a stalled connection, on the way to the controller
   std::function<void(SimProcess&, Now, TimePoint deadline, std::function<void(absl::StatusOr<T>)>)>
       invoke;
   std::function<void(SimProcess&, const absl::StatusOr<T>&)> on_leave;
   std::function<void(CallResult<T>)> on_result;
 };
 
-// A command to the controller `to`. Who looks at the answer is the caller's to say.
+// Returns an attempt to send a command to the controller `to`. `checker` is that of the whole call.
 inline ClientCall<controller::CommandReply> MakeCommandCall(const World& world, int actor,
-                                                            NodeId to,
-                                                            controller::Command command) {
+                                                            NodeId to, controller::Command command,
+                                                            ReplyChecker checker) {
   ClientCall<controller::CommandReply> call;
   call.actor = actor;
   call.to = to;
   call.timeout = world.options.workload.call_timeout;
   call.is_command = true;
-  call.invoke = [command = std::move(command)](SimProcess& process, Now now, TimePoint deadline,
-                                               auto done) {
-    process.node().requests().HandleCommand(now, command, process.ContextOf(deadline),
-                                            std::move(done));
+  call.invoke = [command = std::make_shared<const controller::Command>(std::move(command)),
+                 checker](SimProcess& process, Now now, TimePoint deadline, auto done) {
+    process.node().requests().HandleCommand(
+        now, *command, process.ContextOf(deadline),
+        [&process, command, checker, done = std::move(done)](auto reply) {
+          checker.Check(process, *command, reply);
+          done(std::move(reply));
+        });
   };
   return call;
+}
+
+// Returns a call of one attempt.
+inline ClientCall<controller::CommandReply> MakeCommandCall(World& world, int actor, NodeId to,
+                                                            controller::Command command) {
+  return MakeCommandCall(world, actor, to, std::move(command), ReplyChecker(world));
 }
 
 namespace internal {
@@ -107,7 +119,7 @@ void StartCall(World& world, Random& random, ClientCall<T> call) {
   if (!internal::PathCarries(world, state->call.actor, state->call.to)) {
     return;
   }
-  world.queue.After(there, [&world, state, back] {
+  world.queue.After(there + state->call.held_for, [&world, state, back] {
     if (!internal::PathCarries(world, state->call.actor, state->call.to)) {
       return;
     }

@@ -12,7 +12,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr Duration kWatchInterval = milliseconds(50);
+constexpr Duration kCopyCheckInterval = milliseconds(50);
 // The time that a copy gets to exit, in addition to a fetch timeout.
 constexpr Duration kEndLimit = seconds(2);
 // The machine ids of clones start here, above those of all controllers.
@@ -171,7 +171,7 @@ void DiskCopies::Watch(TimePoint deadline) {
   KVORUM_CHECK(world_.queue.now() < deadline,
                "invariant 44 OneProcess: {} runs on a copied disk and does not end",
                copies_.front());
-  world_.queue.After(kWatchInterval, [this, deadline] { Watch(deadline); });
+  world_.queue.After(kCopyCheckInterval, [this, deadline] { Watch(deadline); });
 }
 
 void DiskCopies::Finish() {

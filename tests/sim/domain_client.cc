@@ -14,20 +14,8 @@ namespace {
 // In a run of any length, so that a node that fetches a batch at a time can catch up afterwards.
 constexpr int64_t kMaxOperations = 300;
 
-// What may become something else when the same is sent again.
-bool IsForNow(ErrorReason reason) {
-  switch (reason) {
-    case ErrorReason::NOT_CONTROLLER:
-    case ErrorReason::LEADER_NOT_AVAILABLE:
-    case ErrorReason::OUTCOME_UNKNOWN:
-    case ErrorReason::REQUEST_TIMED_OUT:
-    case ErrorReason::CLASS_SHED:
-    case ErrorReason::SHUTTING_DOWN:
-      return true;
-    default:
-      return false;
-  }
-}
+// A held attempt arrives at most this long after its timeout, and so within the retry window.
+constexpr Duration kLongestOvertaking = std::chrono::seconds(2);
 
 }  // namespace
 
@@ -56,6 +44,8 @@ void DomainClient::Next() {
     id_ = Uuid::FromRandom(random_);
     attempts_ = 0;
     first_sent_ = world_.queue.now();
+    has_lost_attempt_ = false;
+    replies_ = ReplyChecker(world_);
     command_ = DrawCommand();
     std::visit([this](auto& request) { DrawOptions(request); }, *command_);
     model_.OnSent(id_, *command_);
@@ -65,11 +55,23 @@ void DomainClient::Next() {
 
 void DomainClient::Send() {
   ++attempts_;
+  if (has_lost_attempt_) {
+    const auto age = std::chrono::ceil<std::chrono::milliseconds>(world_.queue.now() - first_sent_);
+    std::visit(
+        [age](auto& request) { request.mutable_options()->set_first_attempt_age_ms(age.count()); },
+        *command_);
+  }
   ClientCall<controller::CommandReply> call =
-      MakeCommandCall(world_, actor_, finder_.target(), *command_);
+      MakeCommandCall(world_, actor_, finder_.target(), *command_, replies_);
+  if (attempts_ == 1 && random_.OneIn(1, 25)) {
+    call.held_for = call.timeout + DrawBetween(random_, {}, kLongestOvertaking);
+  }
   call.on_leave = [this, command = *command_, id = id_, attempt = attempts_,
                    before = world_.ghost.end_offset()](
                       SimProcess& process, const absl::StatusOr<controller::CommandReply>& reply) {
+    if (IsDefinite(reply.status()) && model_.IsSettled(id)) {
+      world_.log.Hit(Mark::kAttemptAfterAnswer);
+    }
     // A refusal says nothing of the attempts before and after it. And an answer to a retry may tell
     // of what was committed before this attempt was made.
     if (reply.ok()) {
@@ -84,6 +86,7 @@ void DomainClient::Send() {
 bool DomainClient::MustRetry(const CallResult<controller::CommandReply>& result) {
   using Kind = CallResult<controller::CommandReply>::Kind;
   if (result.kind != Kind::kAnswered) {
+    has_lost_attempt_ = has_lost_attempt_ || result.kind == Kind::kTimedOut;
     finder_.TryAnother();
     return true;
   }
@@ -92,7 +95,10 @@ bool DomainClient::MustRetry(const CallResult<controller::CommandReply>& result)
     return random_.OneIn(1, 6);  // a duplicate of what is done
   }
   finder_.OnError(result.answer.status());
-  return IsForNow(GetErrorReason(result.answer.status()));
+  const absl::Status& error = result.answer.status();
+  has_lost_attempt_ =
+      has_lost_attempt_ || GetErrorInfo(GetErrorReason(error)).outcome == Outcome::kUnknown;
+  return !IsDefinite(error);
 }
 
 void DomainClient::OnResult(const CallResult<controller::CommandReply>& result) {
@@ -104,9 +110,8 @@ void DomainClient::OnResult(const CallResult<controller::CommandReply>& result) 
     // It was answered.
     if (result.answer.ok() && std::holds_alternative<v1::CommitRequest>(*command_)) {
       world_.log.Hit(Mark::kTransactionCommitted);
-    } else if (!result.answer.ok() && attempts_ == 1) {
-      model_.OnRefused(id_);
     }
+    model_.OnSettled(id_, result.answer.status());
     command_.reset();
   }
   ScheduleNext();

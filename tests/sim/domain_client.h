@@ -75,6 +75,8 @@ class DomainClient {
   Uuid id_;
   int attempts_ = 0;
   TimePoint first_sent_{};
+  bool has_lost_attempt_ = false;  // one whose outcome is unknown
+  ReplyChecker replies_{world_};
 };
 
 }  // namespace kvorum::sim

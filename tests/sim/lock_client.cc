@@ -175,7 +175,9 @@ void LockClient::Acquire() {
     process.node().requests().HandleAcquireLock(now, request, process.ContextOf(deadline),
                                                 std::move(done));
   };
-  call.on_leave = [this, request](SimProcess& process, const auto& reply) {
+  call.on_leave = [this, request, replies = ReplyChecker(world_)](SimProcess& process,
+                                                                  const auto& reply) {
+    replies.Check(process, request, reply);
     if (reply.ok() && reply->lock_number() != 0) {
       checker_.OnGranted(process, request.session_id(), reply->lock_number());
     }

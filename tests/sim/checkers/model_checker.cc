@@ -45,13 +45,13 @@ void ModelChecker::OnAcknowledged(const SimProcess& process, const Uuid& id,
       *operation.completed_at.rbegin());
 }
 
-void ModelChecker::OnRefused(const Uuid& id) {
+void ModelChecker::OnSettled(const Uuid& id, const absl::Status& answer) {
   Sweep();
   Operation& operation = operations_.at(id);
-  KVORUM_CHECK(operation.completed_at.empty(),
+  KVORUM_CHECK(answer.ok() || !operation.has_effect,
                "invariant 25 DefiniteMeansAbsent: request {} is refused and was carried out at {}",
                id, *operation.completed_at.begin());
-  operation.is_refused = true;
+  operation.is_settled = true;
 }
 
 void ModelChecker::Sweep() {
@@ -102,14 +102,19 @@ void ModelChecker::TakeOperation(const GhostBatch& batch,
                "invariant 24 ExactlyOnce: request {}, carried out at {}, was never sent", id,
                completed.offset());
   Operation& operation = found->second;
-  KVORUM_CHECK(!operation.is_refused,
-               "invariant 25 DefiniteMeansAbsent: request {} was refused and is carried out at {}",
+  KVORUM_CHECK(!operation.is_settled,
+               "invariant 25 DefiniteMeansAbsent: request {} is executed at {}, after its answer",
                id, completed.offset());
   KVORUM_CHECK(remembered_.insert(id).second,
                "invariant 24 ExactlyOnce: request {} is carried out at {} and at {}", id,
                *operation.completed_at.rbegin(), completed.offset());
   operation.completed_at.insert(Offset(completed.offset()));
   operation.reply = completed.reply();
+  if (batch.records.front().has_completed_request() ||
+      batch.records.front().has_expire_requests()) {
+    return;  // a retry's error or empty result
+  }
+  operation.has_effect = true;
   const std::optional<controller::CommandReply> reply =
       ParseReply(operation.command, completed.reply());
   KVORUM_CHECK(reply.has_value(), "the reply stored for request {} is malformed", id);

@@ -27,8 +27,9 @@ class ModelChecker {
   // An OK answer leaves `process`.
   void OnAcknowledged(const SimProcess& process, const Uuid& id,
                       const controller::CommandReply& reply);
-  // The only attempt there will ever be was refused.
-  void OnRefused(const Uuid& id);
+  // The client has a definite answer, and sends no further attempt. Earlier ones can still arrive.
+  void OnSettled(const Uuid& id, const absl::Status& answer);
+  bool IsSettled(const Uuid& id) const { return operations_.at(id).is_settled; }
   // Takes in what was committed since the last call.
   void Sweep();
   // The same, and compares the whole with what all of it made.
@@ -43,7 +44,8 @@ class ModelChecker {
     controller::Command command;
     std::set<Offset> completed_at;  // more than one only if it was forgotten between
     std::string reply;              // the last one's, its header left out
-    bool is_refused = false;
+    bool has_effect = false;
+    bool is_settled = false;
   };
 
   void Take(const GhostBatch& batch);
