@@ -39,7 +39,7 @@ ActiveController::ActiveController(const ControllerConfig& config, uint64_t gene
       brokers_(
           config.broker_session_timeout, plan_,
           [this](BrokerId broker) { replies_.OnReport(broker); }, config.broker_network),
-      replies_(config_, generation, plan_, brokers_.sessions()),
+      replies_(config_, generation, plan_, log, brokers_.sessions()),
       sessions_({config_, plan_, replies_, [this](Now now) { return MakeContext(now); }}),
       exclusive_(plan_, brokers_.declines(), brokers_.node_reports(), generation,
                  config.policy.max_lease),
@@ -197,7 +197,12 @@ void ActiveController::ReplyToReport(Now now, absl::StatusOr<T> reply, Done<T> d
                     replies_.size())));
     return;
   }
-  replies_.Send(std::move(reply), DeadlineOr(now, kNever), std::move(done));
+  const TimePoint deadline = DeadlineOr(now, kNever);
+  if (reply.ok()) {
+    replies_.SendCommitted(std::move(reply), deadline, std::move(done));
+  } else {
+    replies_.Send(std::move(reply), replies_.Arrive(deadline), std::move(done));
+  }
 }
 
 void ActiveController::NoteRefusedReport(Now now, const BrokerReport& report,
@@ -243,6 +248,16 @@ void ActiveController::AwaitApplied(Now now, const v1::Position& position, const
   brokers_.Advance(now.now);
   brokers_.NoteAwaitedWrite(Offset(position.offset()));
   replies_.AwaitApplied(position, wait, context, std::move(done));
+}
+
+void ActiveController::Refuse(Now now, absl::Status error, const RequestContext& context,
+                              Done<v1::Propagation> done) {
+  const TimePoint deadline = DeadlineOr(now, context.deadline);
+  if (absl::Status status = CheckAdmits(now, deadline); !status.ok()) {
+    done(std::move(status));
+    return;
+  }
+  replies_.Send<v1::Propagation>(std::move(error), replies_.Arrive(deadline), std::move(done));
 }
 
 // --- commits and time ---

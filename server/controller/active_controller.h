@@ -92,6 +92,9 @@ class ActiveController {
   // Waits for brokers to apply all records below `position`, which must be in the log.
   void AwaitApplied(Now now, const v1::Position& position, const AppliedWait& wait,
                     RequestContext context, Done<v1::Propagation> done);
+  // Sends an error that was decided on this node's log, once the leadership is confirmed.
+  void Refuse(Now now, absl::Status error, const RequestContext& context,
+              Done<v1::Propagation> done);
 
   // --- events ---
   // Handles a HoldSession call that was ended externally. Ignores an unknown `hold`.
@@ -155,7 +158,7 @@ class ActiveController {
   // reply if it is a retry, and otherwise run the command's Execute and append the records.
   template <typename Request>
   void Write(Now now, const Request& request, const RequestContext& context,
-             Done<CommandReply> done);
+             const DeferredReplies::Arrival& arrival, Done<CommandReply> done);
   template <typename Response, typename Request>
   absl::StatusOr<Decided<Response>> FindOrAppend(Now now, const Request& request,
                                                  const Admission& admission,
@@ -168,7 +171,8 @@ class ActiveController {
   absl::StatusOr<CommandResult<Response>> Decide(Now now, const Request& request,
                                                  const Admission& admission);
 
-  // Sends `reply` once the state that it depends on is committed.
+  // Sends `reply` once the state that it depends on is committed. An error also waits for a
+  // confirmation of the leadership.
   template <typename T>
   void ReplyToReport(Now now, absl::StatusOr<T> reply, Done<T> done);
 

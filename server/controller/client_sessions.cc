@@ -138,6 +138,7 @@ void ClientSessions::Acquire(Now now, const v1::AcquireLockRequest& request,
   }
   AnswerOrPark(now, {.request = request,
                      .context = context,
+                     .arrival = ports_.replies.Arrive(context.deadline),
                      .is_willing_to_wait = *wait > Duration::zero(),
                      .wait_end = std::min(now.now + *wait, context.deadline - kLockReplyMargin),
                      .done = std::move(done)});
@@ -147,7 +148,7 @@ void ClientSessions::AnswerOrPark(Now now, LockCall call) {
   absl::StatusOr<v1::AcquireLockResponse> reply = DecideAndAppend(now, call);
   if (!reply.ok() || reply->lock_number() != 0 || call.wait_end <= now.now ||
       call.context.is_cancelled()) {
-    ports_.replies.Send(std::move(reply), call.context.deadline, std::move(call.done));
+    ports_.replies.Send(std::move(reply), call.arrival, std::move(call.done));
     return;
   }
   const std::string id = image().sessions().Find(call.request.session_id())->session_id();
@@ -212,7 +213,7 @@ void ClientSessions::EndWait(const std::string& session_id) {
       call.done(v1::AcquireLockResponse());
       return;
     }
-    ports_.replies.Send<v1::AcquireLockResponse>(v1::AcquireLockResponse(), call.context.deadline,
+    ports_.replies.Send<v1::AcquireLockResponse>(v1::AcquireLockResponse(), call.arrival,
                                                  std::move(call.done));
   }
 }

@@ -66,6 +66,7 @@ class ClientSessions {
   struct LockCall {
     v1::AcquireLockRequest request;
     RequestContext context;
+    DeferredReplies::Arrival arrival;
     bool is_willing_to_wait = false;
     TimePoint wait_end;
     Done<v1::AcquireLockResponse> done;

@@ -22,10 +22,11 @@ constexpr size_t kMaxWaitBytes = size_t{128} << 20;
 }  // namespace
 
 DeferredReplies::DeferredReplies(const ControllerConfig& config, uint64_t generation,
-                                 const Plan& plan, const BrokerSessions& sessions)
+                                 const Plan& plan, LogAppender& log, const BrokerSessions& sessions)
     : config_(config),
       generation_(generation),
       plan_(plan),
+      log_(log),
       sessions_(sessions),
       wait_budget_({"broker_waits", "requests that wait for brokers", config.max_applied_waits,
                     kMaxWaitBytes},
@@ -61,15 +62,38 @@ void DeferredReplies::WhenCommitted(TimePoint deadline, PendingReplies::Reply re
   }
 }
 
-void DeferredReplies::WhenApplied(const v1::Position& position, BrokerWaitPtr wait,
-                                  Done<v1::Propagation> done) {
-  const TimePoint deadline = wait->context.deadline;
-  WhenCommitted(deadline, [this, position, wait = std::move(wait),
-                           done = std::move(done)](const absl::Status& outcome) {
-    if (outcome.ok()) {
+// The commit of a record that was appended after the request's arrival confirms the leadership too.
+void DeferredReplies::WhenTrue(const Arrival& arrival, PendingReplies::Reply reply) {
+  bool appends_proof = plan_.latest()->provenance().end_offset > arrival.log_end;
+  KVORUM_MUTANT(ReplyUnconfirmed, appends_proof = true);
+  if (appends_proof) {
+    WhenCommitted(arrival.deadline, std::move(reply));
+    return;
+  }
+  KVORUM_MUTANT(EmptyReplyUncommitted, return log_.ConfirmLeadership(reply));
+  WhenCommitted(arrival.deadline, [this, arrived_at = arrival.log_end,
+                                   reply = std::move(reply)](const absl::Status& outcome) {
+    if (!outcome.ok() || plan_.committed_end() > arrived_at) {
+      reply(outcome);
+    } else {
+      log_.ConfirmLeadership(reply);
+    }
+  });
+}
+
+void DeferredReplies::WhenApplied(const v1::Position& position, const Arrival& arrival,
+                                  BrokerWaitPtr wait, Done<v1::Propagation> done) {
+  WhenTrue(arrival, [this, position, epoch = plan_.epoch(), wait = std::move(wait),
+                     done = std::move(done)](const absl::Status& outcome) {
+    if (!outcome.ok()) {
+      done(outcome);
+    } else if (plan_.is_started() && plan_.epoch() == epoch) {
       BeginWait(position, wait, done);
     } else {
-      done(outcome);
+      v1::Propagation interrupted;  // the leadership ended in the turn that confirmed it
+      *interrupted.mutable_position() = position;
+      interrupted.set_outcome(v1::Propagation::OUTCOME_LEADER_CHANGED);
+      done(std::move(interrupted));
     }
   });
 }
@@ -95,7 +119,7 @@ void DeferredReplies::AwaitApplied(const v1::Position& position, const AppliedWa
     return;
   }
   if (wait.is_for_brokers()) {
-    WhenApplied(position, *reserved, std::move(done));
+    WhenApplied(position, Arrive(context.deadline), *reserved, std::move(done));
     return;
   }
   v1::Propagation propagation;
@@ -104,7 +128,7 @@ void DeferredReplies::AwaitApplied(const v1::Position& position, const AppliedWa
   if (is_committed) {
     done(std::move(propagation));
   } else {
-    Send<v1::Propagation>(std::move(propagation), context.deadline, std::move(done));
+    SendCommitted<v1::Propagation>(std::move(propagation), context.deadline, std::move(done));
   }
 }
 

@@ -11,10 +11,12 @@
 #include "kvorum/v1/common.pb.h"
 #include "server/base/budget.h"
 #include "server/base/errors.h"
+#include "server/base/mutants.h"
 #include "server/base/time.h"
 #include "server/controller/applied_wait.h"
 #include "server/controller/broker_sessions.h"
 #include "server/controller/controller_config.h"
+#include "server/controller/log_appender.h"
 #include "server/controller/pending_replies.h"
 #include "server/controller/plan.h"
 #include "server/controller/propagation_waits.h"
@@ -22,13 +24,19 @@
 
 namespace kvorum::controller {
 
-// Defers each reply until the planned state that it depends on is committed and, if the request
-// asks for it, applied by brokers. Owned by ActiveController; loop thread only. Every reply is sent
-// exactly once.
+// Defers each reply until it is known to be true (metadata rule R1) and, if the request asks for
+// it, until brokers have applied its write. Owned by ActiveController; loop thread only. Every
+// reply is sent exactly once.
 class DeferredReplies {
  public:
   template <typename T>
   using Done = std::function<void(absl::StatusOr<T>)>;
+
+  // The facts about a request that decide when it is answered.
+  struct Arrival {
+    Offset log_end;  // when the request arrived
+    TimePoint deadline;
+  };
 
   // A wait for brokers, with its place in the budget.
   struct BrokerWait {
@@ -41,28 +49,37 @@ class DeferredReplies {
 
   // Borrows all arguments except `generation`.
   DeferredReplies(const ControllerConfig& config, uint64_t generation, const Plan& plan,
-                  const BrokerSessions& sessions);
+                  LogAppender& log, const BrokerSessions& sessions);
+
+  // Call it when a request arrives, before anything is appended for it.
+  Arrival Arrive(TimePoint deadline) const { return {log_.log_end_offset(), deadline}; }
 
   // Charges a wait to its owner, before anything is appended. Returns null if `wait` is not for
   // brokers, or CLASS_SHED. REQUIRES: `context` has a deadline.
   absl::StatusOr<BrokerWaitPtr> Reserve(const AppliedWait& wait, const RequestContext& context);
   size_t size() const { return pending_.size(); }  // replies that wait for a commit
 
-  // Passes `reply` to `done` once all records appended so far are committed, possibly immediately.
+  // Passes `reply` to `done` once all records appended so far are committed, and this node is known
+  // to have led after the request's arrival. If either fails, `done` gets that failure instead.
   template <typename T>
-  void Send(absl::StatusOr<T> reply, TimePoint deadline, Done<T> done) {
-    WhenCommitted(deadline, [reply = std::move(reply),
-                             done = std::move(done)](const absl::Status& outcome) mutable {
-      if (outcome.ok()) {
-        done(std::move(reply));
-      } else {
-        done(outcome);
-      }
-    });
+  void Send(absl::StatusOr<T> reply, const Arrival& arrival, Done<T> done) {
+    WhenTrue(arrival, Forward(std::move(reply), std::move(done)));
+  }
+  // Waits only for the commit. Use it if the leadership was confirmed after the request's arrival,
+  // or if a deposed leader may give the reply.
+  template <typename T>
+  void SendCommitted(absl::StatusOr<T> reply, TimePoint deadline, Done<T> done) {
+    WhenCommitted(deadline, Forward(std::move(reply), std::move(done)));
+  }
+  // Waits only for the leadership. Use it if the reply depends on committed records alone.
+  template <typename T>
+  void SendConfirmed(absl::StatusOr<T> reply, Done<T> done) {
+    log_.ConfirmLeadership(Forward(std::move(reply), std::move(done)));
   }
   // Waits like Send, and then until the brokers in `wait` have applied all records below
   // `position`.
-  void WhenApplied(const v1::Position& position, BrokerWaitPtr wait, Done<v1::Propagation> done);
+  void WhenApplied(const v1::Position& position, const Arrival& arrival, BrokerWaitPtr wait,
+                   Done<v1::Propagation> done);
   // Waits for brokers to apply all records below `position`, which must be in the log.
   void AwaitApplied(const v1::Position& position, const AppliedWait& wait,
                     const RequestContext& context, Done<v1::Propagation> done);
@@ -98,6 +115,18 @@ class DeferredReplies {
   }
 
  private:
+  template <typename T>
+  static PendingReplies::Reply Forward(absl::StatusOr<T> reply, Done<T> done) {
+    return [reply = std::move(reply), done = std::move(done)](const absl::Status& outcome) mutable {
+      KVORUM_MUTANT(UnconfirmedErrorKept, if (!reply.ok()) return done(std::move(reply)));
+      if (outcome.ok()) {
+        done(std::move(reply));
+      } else {
+        done(outcome);
+      }
+    };
+  }
+  void WhenTrue(const Arrival& arrival, PendingReplies::Reply reply);
   void WhenCommitted(TimePoint deadline, PendingReplies::Reply reply);
   void BeginWait(const v1::Position& position, const BrokerWaitPtr& reserved,
                  PropagationWaits::Done done);
@@ -110,6 +139,7 @@ class DeferredReplies {
   const ControllerConfig& config_;
   const uint64_t generation_;
   const Plan& plan_;
+  LogAppender& log_;
   const BrokerSessions& sessions_;
   Budget wait_budget_;
   PendingReplies pending_;

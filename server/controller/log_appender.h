@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -29,6 +30,11 @@ class LogAppender {
   }
   // Returns RESOURCE_EXHAUSTED / DISK_SPACE_LOW while too few disks have space for more metadata.
   virtual absl::Status CheckGrowth() const { return absl::OkStatus(); }
+  // Calls `done` with OK once a majority has confirmed the leadership in a round that begins after
+  // this call, and otherwise with an error that says that the request was not executed.
+  virtual void ConfirmLeadership(const std::function<void(const absl::Status&)>& done) {
+    done(absl::OkStatus());
+  }
   // Appends one batch of `epoch` at the log's end.
   virtual void Append(Now now, Epoch epoch, int32_t record_count,
                       std::shared_ptr<const std::string> payload) = 0;

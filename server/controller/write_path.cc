@@ -102,7 +102,9 @@ void ActiveController::HandleCommand(Now now, const Command& command, RequestCon
   if (std::holds_alternative<v1::AlterBalanceRequest>(command)) {
     balance_->ExpireSizes(now);
   }
-  std::visit([&](const auto& request) { Write(now, request, context, std::move(done)); }, command);
+  const DeferredReplies::Arrival arrival = replies_.Arrive(context.deadline);
+  std::visit([&](const auto& request) { Write(now, request, context, arrival, std::move(done)); },
+             command);
   sessions_.WakeWaiters(now);
   if (std::holds_alternative<v1::ClaimPartitionsRequest>(command)) {
     exclusive_.Update(now);  // the new assignment shares the command's sync
@@ -111,7 +113,7 @@ void ActiveController::HandleCommand(Now now, const Command& command, RequestCon
 
 template <typename Request>
 void ActiveController::Write(Now now, const Request& request, const RequestContext& context,
-                             Done<CommandReply> done) {
+                             const DeferredReplies::Arrival& arrival, Done<CommandReply> done) {
   const v1::WriteOptions& options = request.options();
   if (absl::Status status = CheckWriteOptions(options); !status.ok()) {
     done(std::move(status));  // depends only on the request
@@ -146,9 +148,7 @@ void ActiveController::Write(Now now, const Request& request, const RequestConte
     return;
   }
   if (!decided.ok()) {
-    // The error depends on state that may be uncommitted, so the reply waits for the commit
-    // (Kafka's ControllerWriteEvent.run).
-    replies_.Send<CommandReply>(std::move(decided).status(), context.deadline, std::move(done));
+    replies_.Send<CommandReply>(std::move(decided).status(), arrival, std::move(done));
     return;
   }
   if (authorization.hides_explanations) {
@@ -156,18 +156,21 @@ void ActiveController::Write(Now now, const Request& request, const RequestConte
   }
   if constexpr (std::is_same_v<Request, v1::ClaimPartitionsRequest>) {
     if (exclusive_.IsCommitted(BrokerEpoch(request.broker_epoch()))) {
-      done(CommandReply(std::move(decided->response)));  // other writes must not delay a renewal
+      KVORUM_MUTANT(ServiceLeaseUnconfirmed, return done(CommandReply(decided->response)));
+      // Other writes must not delay a renewal.
+      replies_.SendConfirmed<CommandReply>(CommandReply(std::move(decided->response)),
+                                           std::move(done));
       return;
     }
   }
   if (*reserved == nullptr) {
-    replies_.Send<CommandReply>(CommandReply(std::move(decided->response)), context.deadline,
+    replies_.Send<CommandReply>(CommandReply(std::move(decided->response)), arrival,
                                 std::move(done));
     return;
   }
   brokers_.NoteAwaitedWrite(decided->end.offset);
   replies_.WhenApplied(
-      replies_.ToPosition(decided->end), *reserved,
+      replies_.ToPosition(decided->end), arrival, *reserved,
       WithPropagation(std::move(decided->response), authorization.hides_brokers, std::move(done)));
 }
 

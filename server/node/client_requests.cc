@@ -91,10 +91,6 @@ void ClientRequests::HandleCommand(Now now, controller::Command command,
     done(std::move(status));
     return;
   }
-  if (std::holds_alternative<v1::ClaimPartitionsRequest>(command)) {
-    renewals_.RenewLease(now, command, context, WithHeader(std::move(done)));
-    return;
-  }
   ports_.controller.HandleCommand(now, command, context, WithHeader(std::move(done)));
 }
 
@@ -105,17 +101,19 @@ void ClientRequests::HandleAwaitApplied(Now now, const v1::AwaitAppliedRequest& 
   const absl::StatusOr<controller::AppliedWait> wait = controller::ParseAppliedWait(request);
   const AuthorizationResult decision = AuthorizeLocally(request, context);
   status.Update(decision.status);
-  if (status.ok()) {
-    status = wait.ok() ? ports_.serving_state.CheckIsOnLog(request.position()) : wait.status();
-  }
+  status.Update(wait.status());
   if (!status.ok()) {
     done(std::move(status));
     return;
   }
-  ports_.controller.AwaitApplied(
-      now, request.position(), *wait, context,
-      controller::WithPropagation(v1::AwaitAppliedResponse(), decision.hides_brokers,
-                                  WithHeader(std::move(done))));
+  auto reply = controller::WithPropagation(v1::AwaitAppliedResponse(), decision.hides_brokers,
+                                           WithHeader(std::move(done)));
+  // A deposed leader lacks its successor's writes, and must not call them lost.
+  if (status = ports_.serving_state.CheckIsOnLog(request.position()); !status.ok()) {
+    ports_.controller.Refuse(now, std::move(status), context, std::move(reply));
+  } else {
+    ports_.controller.AwaitApplied(now, request.position(), *wait, context, std::move(reply));
+  }
 }
 
 void ClientRequests::HandleQuery(Now now, controller::Query query, const RequestContext& context,

@@ -28,7 +28,7 @@ raft::RaftConfig WithCallbacks(raft::RaftConfig config, const Node* node) {
 
 class Node::Appender : public controller::LogAppender {
  public:
-  Appender(const Node& node, raft::RaftCore& core) : node_(node), core_(core) {}
+  Appender(Node& node, raft::RaftCore& core) : node_(node), core_(core) {}
 
   Offset log_end_offset() const override { return core_.log_end_offset(); }
   std::vector<VoterLevels> voter_levels() const override {
@@ -54,6 +54,9 @@ class Node::Appender : public controller::LogAppender {
   absl::Status CheckGrowth() const override {
     return node_.disk_space_.CheckGrowth(node_.config_.raft.self, core_.voters());
   }
+  void ConfirmLeadership(const std::function<void(const absl::Status&)>& done) override {
+    node_.read_offsets_.ConfirmAtEndOfTurn(done);
+  }
   void Append(Now now, Epoch epoch, int32_t record_count,
               std::shared_ptr<const std::string> payload) override {
     bytes_ += payload->size();
@@ -66,7 +69,7 @@ class Node::Appender : public controller::LogAppender {
 
  private:
   size_t bytes_ = 0;
-  const Node& node_;
+  Node& node_;
   raft::RaftCore& core_;
 };
 
@@ -459,6 +462,7 @@ void Node::PublishLeader() {
 void Node::EndTurn(Now now) {
   // Executing effects can cause new ones, such as an activation or the answer to a read.
   while (!executor_.failed()) {
+    read_offsets_.OnEndOfTurn(now);
     MaybeFinishDraining(now);
     std::optional<raft::Effects> effects = core_.TakeEffects();
     appender_->OnTakenOver();

@@ -45,6 +45,17 @@ void ReadOffsets::ConfirmLeadership(Now now, Done done) {
   ports_.step_raft(now, raft::ConfirmLeadership{last_token_});
 }
 
+void ReadOffsets::OnEndOfTurn(Now now) {
+  if (of_turn_.empty()) {
+    return;
+  }
+  ConfirmLeadership(now, [waiting = std::exchange(of_turn_, {})](Now, const auto& confirmed) {
+    for (const auto& done : waiting) {
+      done(confirmed.status());
+    }
+  });
+}
+
 void ReadOffsets::OnConfirmed(Now now, const raft::ReadConfirmed& read) {
   const auto it = confirming_.find(read.token);
   KVORUM_CHECK(it != confirming_.end(), "read {} was confirmed twice", read.token);

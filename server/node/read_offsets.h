@@ -40,6 +40,11 @@ class ReadOffsets {
   void Find(Now now, Done done);
   // Confirms that this node is the leader, and passes the committed end to `done`.
   void ConfirmLeadership(Now now, Done done);
+  // Confirms the leadership once for all callers of this turn.
+  void ConfirmAtEndOfTurn(std::function<void(const absl::Status&)> done) {
+    of_turn_.push_back(std::move(done));
+  }
+  void OnEndOfTurn(Now now);
   void OnConfirmed(Now now, const raft::ReadConfirmed& read);
   // Answers a follower's read barrier.
   void AnswerBarrier(Now now, const v1::ReadBarrierRequest& request,
@@ -62,6 +67,7 @@ class ReadOffsets {
   const Ports ports_;
   raft::ReadToken last_token_{0};
   std::map<raft::ReadToken, Done> confirming_;
+  std::vector<std::function<void(const absl::Status&)>> of_turn_;
   std::vector<Done> before_barrier_;  // reads that wait for the next barrier
   std::vector<Done> behind_barrier_;  // reads that wait for the barrier in flight
   bool is_barrier_in_flight_ = false;

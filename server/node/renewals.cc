@@ -38,39 +38,6 @@ void Renewals::RenewConfirmed(Now now, const v1::RenewSessionRequest& request,
   }
 }
 
-void Renewals::RenewLease(Now now, const controller::Command& command,
-                          const RequestContext& context,
-                          controller::ActiveController::Done<controller::CommandReply> done) {
-  KVORUM_MUTANT(ServiceLeaseUnconfirmed,
-                return ports_.controller.HandleCommand(now, command, context, done));
-  struct Results {
-    std::optional<absl::StatusOr<controller::CommandReply>> reply;
-    std::optional<absl::Status> leadership;
-  };
-  const auto results = std::make_shared<Results>();
-  const auto finish = [results, done = std::move(done)] {
-    if (results->reply.has_value() && results->leadership.has_value()) {
-      // A failed command keeps its own error, which tells whether it may have been executed.
-      const bool is_unconfirmed = results->reply->ok() && !results->leadership->ok();
-      done(is_unconfirmed ? *results->leadership : *std::move(results->reply));
-    }
-  };
-  const Offset end = ports_.controller.latest()->provenance().end_offset;
-  ports_.controller.HandleCommand(now, command, context, [results, finish](auto reply) {
-    results->reply = std::move(reply);
-    finish();
-  });
-  const bool has_appended = ports_.controller.latest()->provenance().end_offset != end;
-  ports_.read_offsets.ConfirmLeadership(
-      now, [results, finish, has_appended](Now, const auto& confirmed) {
-        results->leadership = confirmed.ok() || !has_appended
-                                  ? confirmed.status()
-                                  : MakeError(ErrorReason::OUTCOME_UNKNOWN,
-                                              "the leadership ended during the renewal; repeat it");
-        finish();
-      });
-}
-
 void Renewals::AnswerBarrier(Now now, const v1::ReadBarrierRequest& request, BarrierDone done) {
   // The barrier checks the sender's cluster and confirms the leadership.
   ports_.read_offsets.AnswerBarrier(

@@ -16,7 +16,7 @@
 
 namespace kvorum {
 
-// Renews sessions and leases. Only a leader whose leadership is confirmed renews (metadata rule
+// Renews sessions. Only a leader whose leadership is confirmed renews (metadata rule
 // K2). A follower forwards a session's renewal, so that a client keeps its session while it is cut
 // off from the leader alone. Owned by ClientRequests; loop thread only.
 class Renewals {
@@ -38,10 +38,6 @@ class Renewals {
   // Handles a client's request.
   void Renew(Now now, const v1::RenewSessionRequest& request, const RequestContext& context,
              Done done);
-  // Executes a ClaimPartitions command, and confirms the leadership meanwhile, because the command
-  // may append nothing. REQUIRES: this node accepts writes.
-  void RenewLease(Now now, const controller::Command& command, const RequestContext& context,
-                  controller::ActiveController::Done<controller::CommandReply> done);
   // Answers a follower's read barrier, and renews the session that it may carry.
   void AnswerBarrier(Now now, const v1::ReadBarrierRequest& request, BarrierDone done);
   // Fails the renewals that wait for the leader.
