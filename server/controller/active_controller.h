@@ -163,6 +163,13 @@ class ActiveController {
   absl::StatusOr<Decided<Response>> FindOrAppend(Now now, const Request& request,
                                                  const Admission& admission,
                                                  const std::optional<Uuid>& id);
+  // Like Append, but also records an error or an empty result (metadata rule R2).
+  template <typename Response, typename Request>
+  absl::StatusOr<Decided<Response>> AppendRetry(Now now, const Request& request,
+                                                const Admission& admission,
+                                                const RequestIdentity& identity);
+  template <typename Request, typename Response>
+  std::string EncodeReply(const Response& response, const Admission& admission) const;
   template <typename Response, typename Request>
   absl::StatusOr<Decided<Response>> Append(Now now, const Request& request,
                                            const Admission& admission,

@@ -21,6 +21,18 @@ RequestIdentity IdentityOf(const Uuid& id, uint64_t body_hash, const RequestCont
   return identity;
 }
 
+bool IsDefinite(const absl::Status& status) {
+  const ErrorInfo& info = GetErrorInfo(GetErrorReason(status));
+  return status.ok() || (info.outcome == Outcome::kNotExecuted &&
+                         (info.retry == Retry::kNo || info.retry == Retry::kReadAgainFirst));
+}
+
+absl::Status FinalUnknownOutcome(std::string_view message) {
+  absl::Status status = MakeError(ErrorReason::OUTCOME_UNKNOWN, message);
+  SetErrorFact(status, "retry", RetryName(Retry::kNo));
+  return status;
+}
+
 void RequestHistory::Start(TimePoint now) {
   ages_.Start(now, plan_.log().log_end_offset());
   expired_below_ = Offset(0);
@@ -47,17 +59,16 @@ absl::Status RequestHistory::CheckWithinWindow(Now now, const RequestIdentity& i
                        .has_owners = has_owners()})) {
     return absl::OkStatus();
   }
-  absl::Status status = MakeError(
-      ErrorReason::OUTCOME_UNKNOWN,
+  // A later retry would be older still.
+  return FinalUnknownOutcome(
       fmt::format("the first attempt of this request was sent {} ms ago, and the cluster no longer "
                   "keeps all of your request ids from that time; read the current state before "
                   "you write again",
                   options.first_attempt_age_ms()));
-  SetErrorFact(status, "retry", RetryName(Retry::kNo));  // a later retry would be older still
-  return status;
 }
 
-absl::Status RequestHistory::Remember(Now now, RequestIdentity identity, std::string reply,
+absl::Status RequestHistory::Remember(Now now, RequestIdentity identity,
+                                      absl::StatusOr<std::string> reply,
                                       std::vector<v1::MetadataRecord>& records) {
   int32_t level = plan_.latest()->features().metadata_level();
   for (const v1::MetadataRecord& record : records) {

@@ -22,6 +22,11 @@ namespace kvorum::controller {
 // Returns the identity of a request that arrived with `context`. The result borrows from `context`.
 RequestIdentity IdentityOf(const Uuid& id, uint64_t body_hash, const RequestContext& context);
 
+// Returns true if a client stops retrying at `status`, and concludes that it is the call's result.
+bool IsDefinite(const absl::Status& status);
+// Returns OUTCOME_UNKNOWN with the advice not to retry.
+absl::Status FinalUnknownOutcome(std::string_view message);
+
 // Stores replies in the metadata, so that a retry gets the reply to its first attempt (guarantee
 // W3), and expires them later. Owned by ActiveController; loop thread only.
 class RequestHistory {
@@ -46,7 +51,7 @@ class RequestHistory {
                                  const v1::WriteOptions& options) const;
 
   // Appends the record that a retry will find to the request's `records`.
-  absl::Status Remember(Now now, RequestIdentity identity, std::string reply,
+  absl::Status Remember(Now now, RequestIdentity identity, absl::StatusOr<std::string> reply,
                         std::vector<v1::MetadataRecord>& records);
 
   // Returns the record to append to an idle log. It expires old requests, if there are any.

@@ -44,6 +44,19 @@ void HideExplanations(Response& response) {
   }
 }
 
+// Returns an error if the caller may execute no part of `request`.
+template <typename Request>
+absl::Status CheckAnythingAllowed(const Request& request,
+                                  const AuthorizationResult& authorization) {
+  if constexpr (IsAuthorizedByItem<Request>) {
+    if (Request copy; !authorization.items.empty() &&
+                      std::cmp_equal(authorization.items.size(), ItemsOf(copy = request).size())) {
+      return authorization.items.begin()->second;
+    }
+  }
+  return authorization.status;
+}
+
 }  // namespace
 
 CommandContext ActiveController::MakeContext(Now now, const Caller* caller) {
@@ -143,7 +156,8 @@ void ActiveController::Write(Now now, const Request& request, const RequestConte
   CommandAccount account = MakeAccount(now, context);
   absl::StatusOr<Decided<Response>> decided =
       FindOrAppend<Response>(now, request, {context, authorization, account}, *id);
-  if (GetErrorReason(decided.status()) == ErrorReason::DISK_SPACE_LOW) {
+  if (GetErrorReason(decided.status()) == ErrorReason::DISK_SPACE_LOW &&
+      !options.has_first_attempt_age_ms()) {
     done(std::move(decided).status());  // holds whether or not the plan commits
     return;
   }
@@ -188,9 +202,18 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::FindOrAppe
   KVORUM_MUTANT(RetryTwice, completed = nullptr);
   if (completed == nullptr) {
     KVORUM_RETURN_IF_ERROR(requests_.CheckWithinWindow(now, identity, request.options()));
+    bool is_retry = request.options().has_first_attempt_age_ms();
+    KVORUM_MUTANT(RetryResultForgotten, is_retry = false);
+    if (is_retry && found.ok()) {
+      return AppendRetry<Response>(now, request, admission, identity);
+    }
     KVORUM_RETURN_IF_ERROR(authorization.status);
     KVORUM_RETURN_IF_ERROR(found.status());
     return Append<Response>(now, request, admission, identity);
+  }
+  if (const absl::Status error = StoredErrorOf(*completed, identity); !error.ok()) {
+    // The error can reveal state, so it needs the permission too.
+    return authorization.status.ok() ? error : authorization.status;
   }
   // If the first attempt is not committed yet, the retry waits for the same commit.
   Decided<Response> decided{{}, {Offset(completed->offset() + 1), Epoch(completed->epoch())}};
@@ -203,6 +226,44 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::FindOrAppe
   }
   RestoreRefusedItems(request, authorization.items, decided.response);
   return decided;
+}
+
+template <typename Response, typename Request>
+absl::StatusOr<ActiveController::Decided<Response>> ActiveController::AppendRetry(
+    Now now, const Request& request, const Admission& admission, const RequestIdentity& identity) {
+  // A denial is not recorded, because anyone could then write to the log.
+  if (const absl::Status denial = CheckAnythingAllowed(request, admission.authorization);
+      !denial.ok()) {
+    return FinalUnknownOutcome(fmt::format(
+        "an earlier attempt of this request can still arrive, and this one was denied: {}",
+        MessageOf(denial)));
+  }
+  const Offset end = log_.log_end_offset();
+  absl::StatusOr<Decided<Response>> decided = Append<Response>(now, request, admission, identity);
+  if (log_.log_end_offset() != end || !IsDefinite(decided.status())) {
+    return decided;
+  }
+  absl::StatusOr<std::string> reply = std::string();
+  if (decided.ok()) {
+    reply = EncodeReply<Request>(decided->response, admission);
+  } else {
+    reply = decided.status();
+  }
+  std::vector<v1::MetadataRecord> records;
+  if (const absl::Status kept = requests_.Remember(now, identity, std::move(reply), records);
+      !kept.ok()) {
+    return FinalUnknownOutcome(MessageOf(kept));
+  }
+  plan_.AppendBatch(now, std::move(records));
+  return decided;
+}
+
+template <typename Request, typename Response>
+std::string ActiveController::EncodeReply(const Response& response,
+                                          const Admission& admission) const {
+  return requests_.has_owners()  // older controllers cannot restore refused items
+             ? EncodeStoredReply<Request>(response, admission.authorization.items)
+             : response.SerializeAsString();
 }
 
 template <typename Response, typename Request>
@@ -225,11 +286,8 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
   const bool has_records = !result.records.empty();
   if (has_records && !request.options().validate_only()) {
     if (identity.has_value()) {
-      std::string reply =
-          requests_.has_owners()  // older controllers cannot restore refused items
-              ? EncodeStoredReply<Request>(result.response, admission.authorization.items)
-              : result.response.SerializeAsString();
-      KVORUM_RETURN_IF_ERROR(requests_.Remember(now, *identity, std::move(reply), result.records));
+      KVORUM_RETURN_IF_ERROR(requests_.Remember(
+          now, *identity, EncodeReply<Request>(result.response, admission), result.records));
     }
     audit_.NotePolicyWarnings(admission.context.caller.get(), admission.account.policy_warnings,
                               log_.log_end_offset());

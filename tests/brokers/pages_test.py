@@ -50,6 +50,7 @@ class TablesTest(unittest.TestCase):
             is_of_transaction = key == 'fmt::format("{}_index"'
             keys |= {"operation_index", "precondition_index"} if is_of_transaction else {key.strip('"')}
         keys.remove("publish::kLogStartFact")  # never leaves the server
+        keys.remove("name")  # a variable, which restores the keys of a stored error
         headers = "".join(read(path) for path in (TOP / "server").rglob("*.h"))
         constants = dict(re.findall(r'(k\w+Fact)\[\] = "(\w+)"', headers))
         keys = {constants.get(key, key) for key in keys}

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "server/base/check.h"
 #include "server/base/errors.h"
 #include "server/metadata/record_codec.h"
 
@@ -12,6 +13,16 @@ namespace {
 
 // Room for the other fields, and for the other private records.
 constexpr size_t kMaxStoredReplyBytes = kMaxPrivateBytes - 4096;
+
+std::string EncodeError(const absl::Status& error) {
+  v1::StoredError stored;
+  stored.set_reason(ErrorReasonName(GetErrorReason(error)));
+  stored.set_message(MessageOf(error).substr(0, kMaxStoredReplyBytes / 2));
+  for (const auto& [name, value] : GetErrorFacts(error)) {
+    (*stored.mutable_facts())[name] = value;
+  }
+  return stored.SerializeAsString();
+}
 
 }  // namespace
 
@@ -33,7 +44,8 @@ absl::StatusOr<std::optional<v1::CompletedRequestRecord>> FindCompleted(
     const RequestsImage& image, const RequestIndex& index, const RequestIdentity& identity) {
   const Uuid& id = identity.id;
   std::optional<v1::CompletedRequestRecord> completed = index.Find(image, id, identity.principal);
-  if (completed.has_value() && completed->body_hash() != identity.body_hash) {
+  if (completed.has_value() && completed->body_hash() != identity.body_hash &&
+      completed->body_hash() != ~identity.body_hash) {
     return MakeError(ErrorReason::REQUEST_ID_REUSED,
                      fmt::format("request_id {} was used for another request, completed at offset "
                                  "{}; generate a new one for each request",
@@ -42,9 +54,27 @@ absl::StatusOr<std::optional<v1::CompletedRequestRecord>> FindCompleted(
   return completed;
 }
 
+absl::Status StoredErrorOf(const v1::CompletedRequestRecord& completed,
+                           const RequestIdentity& identity) {
+  if (completed.body_hash() == identity.body_hash) {
+    return absl::OkStatus();
+  }
+  v1::StoredError stored;
+  KVORUM_CHECK(stored.ParseFromString(completed.reply()),
+               "the error stored for request {} is malformed", identity.id);
+  absl::Status error =
+      MakeError(ParseErrorReason(stored.reason()).value_or(ErrorReason::UNKNOWN), stored.message());
+  for (const auto& [name, value] : stored.facts()) {
+    SetErrorFact(error, name, value);
+  }
+  return error;
+}
+
 absl::StatusOr<v1::MetadataRecord> CompleteRequest(const RequestIdentity& identity,
-                                                   std::string reply, const OffsetAndEpoch& own,
-                                                   int64_t wall_ms) {
+                                                   absl::StatusOr<std::string> result,
+                                                   const OffsetAndEpoch& own, int64_t wall_ms) {
+  const uint64_t body_hash = result.ok() ? identity.body_hash : ~identity.body_hash;
+  std::string reply = result.ok() ? *std::move(result) : EncodeError(result.status());
   if (reply.size() + identity.principal.size() > kMaxStoredReplyBytes) {
     return MakeError(ErrorReason::POLICY_VIOLATION,
                      fmt::format("the reply of {} bytes is too large to be kept for a retry, at "
@@ -54,7 +84,7 @@ absl::StatusOr<v1::MetadataRecord> CompleteRequest(const RequestIdentity& identi
   v1::MetadataRecord record;
   v1::CompletedRequestRecord& completed = *record.mutable_completed_request();
   completed.set_request_id(identity.id.ToBytes());
-  completed.set_body_hash(identity.body_hash);
+  completed.set_body_hash(body_hash);
   completed.set_reply(std::move(reply));
   completed.set_offset(own.offset.value());
   completed.set_epoch(own.epoch.value());

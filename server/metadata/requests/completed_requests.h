@@ -49,10 +49,14 @@ uint64_t BodyHash(Request request) {
 absl::StatusOr<std::optional<v1::CompletedRequestRecord>> FindCompleted(
     const RequestsImage& image, const RequestIndex& index, const RequestIdentity& identity);
 
+// Returns the error that `completed` holds for this request, or OK if it holds a response.
+absl::Status StoredErrorOf(const v1::CompletedRequestRecord& completed,
+                           const RequestIdentity& identity);
+
 // What remembers the request, for its own batch behind all other records. `own` is its own offset
 // and epoch. POLICY_VIOLATION if the reply is too large to be kept: then nothing may be appended.
 absl::StatusOr<v1::MetadataRecord> CompleteRequest(const RequestIdentity& identity,
-                                                   std::string reply, const OffsetAndEpoch& own,
-                                                   int64_t wall_ms);
+                                                   absl::StatusOr<std::string> result,
+                                                   const OffsetAndEpoch& own, int64_t wall_ms);
 
 }  // namespace kvorum
