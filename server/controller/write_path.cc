@@ -165,6 +165,10 @@ void ActiveController::Write(Now now, const Request& request, const RequestConte
     replies_.Send<CommandReply>(std::move(decided).status(), arrival, std::move(done));
     return;
   }
+  // A renewal does not wait for the commit of that position.
+  if (!std::is_same_v<Request, v1::ClaimPartitionsRequest>) {
+    *decided->response.mutable_header()->mutable_applied() = replies_.ToPosition(decided->end);
+  }
   if (authorization.hides_explanations) {
     HideExplanations(decided->response);
   }
@@ -284,6 +288,7 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
     exclusive_.NoteCall(now.now, request, result.records);
   }
   const bool has_records = !result.records.empty();
+  OffsetAndEpoch end = plan_.latest()->provenance().position();
   if (has_records && !request.options().validate_only()) {
     if (identity.has_value()) {
       KVORUM_RETURN_IF_ERROR(requests_.Remember(
@@ -300,6 +305,7 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
       exclusive_.NoteManualMoves(now, result.records);
     }
     plan_.AppendRecords(now, std::move(result.records), result.is_atomic);
+    end = plan_.latest()->provenance().position();
     exclusive_.AfterAppend(now.now);
     VisitRegistrations(request,
                        [&](BrokerId broker) { brokers_.OnRegistrationChanged(now, broker); });
@@ -319,7 +325,7 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
       exclusive_.NoteReleases(request, result.response);
     }
   }
-  return Decided<Response>{std::move(result.response), plan_.latest()->provenance().position()};
+  return Decided<Response>{std::move(result.response), end};
 }
 
 template <typename Response, typename Request>

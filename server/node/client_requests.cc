@@ -63,14 +63,12 @@ absl::Status ClientRequests::CheckMayAsk(const Request& request, const RequestCo
 template <typename T>
 ClientRequests::Done<T> ClientRequests::WithHeader(Done<T> done) const {
   return [this, done = std::move(done)](absl::StatusOr<T> reply) {
-    // Merges, because the header can already report the progress of a write.
+    // The header can already have the position and the progress of a write.
     const auto add = [this](auto& response) {
       v1::ResponseHeader header = ports_.serving_state.MakeHeader();
-      if (response.has_header()) {
-        response.mutable_header()->MergeFrom(header);
-      } else {
-        *response.mutable_header() = std::move(header);
-      }
+      KVORUM_MUTANT(PositionOfReply, response.mutable_header()->clear_applied());
+      header.MergeFrom(response.header());
+      *response.mutable_header() = std::move(header);
     };
     if constexpr (requires { reply->mutable_header(); }) {
       if (reply.ok()) {

@@ -54,7 +54,8 @@ bool IsStateless(const absl::Status& error) {
          reason == ErrorReason::INCONSISTENT_CLUSTER_ID;
 }
 
-// Returns true if executing the request gives `response`, and `next` begins with its records.
+// Returns true if executing the request gives `response`, and `next` begins with its records
+// and ends at its position.
 template <typename Result, typename Response>
 bool Matches(const Result& result, Response response, const GhostBatch* next) {
   const Offset position(response.header().applied().offset());
@@ -65,7 +66,7 @@ bool Matches(const Result& result, Response response, const GhostBatch* next) {
   if (result.records.empty()) {
     return true;
   }
-  return next != nullptr && position >= next->batch.end_offset() &&
+  return next != nullptr && position == next->batch.end_offset() &&
          next->records.size() >= result.records.size() &&
          std::equal(result.records.begin(), result.records.end(), next->records.begin(),
                     [](const auto& planned, const auto& committed) {

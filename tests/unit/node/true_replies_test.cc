@@ -1,4 +1,4 @@
-// Replies that append nothing (metadata rule R1).
+// The replies to writes (metadata rules R1 and R3).
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -73,6 +73,25 @@ TEST_F(TrueRepliesTest, DeposedLeaderCallsNoSessionEndedAndNoWriteLost) {
   cluster.RunUntil([&] { return !lock->is_waiting() && !wait->is_waiting(); });
   EXPECT_EQ(lock->reason(), ErrorReason::LEADER_NOT_AVAILABLE);
   EXPECT_EQ(wait->reason(), ErrorReason::LEADER_NOT_AVAILABLE);
+}
+
+TEST_F(TrueRepliesTest, WriteReportsTheEndOfItsOwnCommit) {
+  v1::PutEntryRequest put;
+  put.set_key("k");
+  v1::PutEntryRequest with_id = put;
+  with_id.mutable_options()->set_request_id("6f6f3a1c-2f0d-4a53-9a55-0f0a4d1f2b01");
+  const auto first = cluster.Submit(leader, with_id);
+  const auto second = cluster.Submit(leader, put);
+  const auto third = cluster.Submit(leader, put);
+  cluster.Settle();
+  const auto retry = cluster.Submit(leader, with_id);
+  cluster.Settle();
+  const auto end_of = [](const CommandAnswer& answer) {
+    return answer->As<v1::PutEntryResponse>().header().applied().offset();
+  };
+  EXPECT_EQ(end_of(first), second->As<v1::PutEntryResponse>().version());
+  EXPECT_EQ(end_of(second), third->As<v1::PutEntryResponse>().version());
+  EXPECT_EQ(end_of(retry), end_of(first));
 }
 
 }  // namespace
