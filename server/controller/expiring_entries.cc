@@ -1,5 +1,6 @@
 #include "server/controller/expiring_entries.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 
@@ -10,20 +11,28 @@ namespace kvorum::controller {
 namespace {
 
 constexpr Duration kExpiryStep = std::chrono::seconds(1);
+// The rest of a longer delay counts as an outage, during which no writer could extend an entry.
+constexpr Duration kLongestDelay = std::chrono::seconds(5);
 constexpr size_t kMaxExpiriesPerTurn = 500;
 
 }  // namespace
 
+void ExpiringEntries::AdvanceClock(Now now) {
+  const bool is_running = IsExpiryClockRunning(*plan_.latest());
+  last_step_ = std::max(last_step_, now.now - (is_running ? kLongestDelay : kExpiryStep));
+  int64_t steps = (now.now - last_step_) / kExpiryStep;
+  if (is_running && steps > 0) {
+    last_step_ += steps * kExpiryStep;
+    KVORUM_MUTANT(ExpiryClockFast, steps *= 2);
+    plan_.AppendBatch(now, {AdvanceExpiryClock(plan_.latest()->store(), steps)});
+  }
+}
+
 void ExpiringEntries::HandleTimer(Now now) {
-  if (!IsExpiryClockRunning(*plan_.latest())) {
-    return;
+  AdvanceClock(now);
+  if (IsExpiryClockRunning(*plan_.latest())) {
+    plan_.AppendIfAny(now, RemoveDueEntries(*plan_.latest(), kMaxExpiriesPerTurn));
   }
-  if (now.now >= last_step_ + kExpiryStep) {
-    last_step_ = now.now;
-    KVORUM_MUTANT(ExpiryClockFast, last_step_ -= kExpiryStep / 2);
-    plan_.AppendBatch(now, {AdvanceExpiryClock(plan_.latest()->store())});
-  }
-  plan_.AppendIfAny(now, RemoveDueEntries(*plan_.latest(), kMaxExpiriesPerTurn));
 }
 
 TimePoint ExpiringEntries::NextDeadline() const {

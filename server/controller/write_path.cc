@@ -116,6 +116,7 @@ void ActiveController::HandleCommand(Now now, const Command& command, RequestCon
     balance_->ExpireSizes(now);
   }
   const DeferredReplies::Arrival arrival = replies_.Arrive(context.deadline);
+  expiring_.AdvanceClock(now);
   std::visit([&](const auto& request) { Write(now, request, context, arrival, std::move(done)); },
              command);
   sessions_.WakeWaiters(now);

@@ -59,9 +59,9 @@ bool IsExpiryClockRunning(const MetadataImage& image) {
          !(WasRestored(image.provenance()) && AreBrokersHeldBack(image.configs()));
 }
 
-v1::MetadataRecord AdvanceExpiryClock(const StoreImage& store) {
+v1::MetadataRecord AdvanceExpiryClock(const StoreImage& store, int64_t seconds) {
   v1::MetadataRecord record;
-  record.mutable_expiry_clock()->set_seconds(store.clock + 1);
+  record.mutable_expiry_clock()->set_seconds(store.clock + seconds);
   return record;
 }
 

@@ -20,7 +20,7 @@ int64_t RemainingSeconds(const StoredEntry& entry, const StoreImage& store);
 // Returns true if entries have a time to live, and the cluster does not wait to be resumed.
 bool IsExpiryClockRunning(const MetadataImage& image);
 // Returns the record that advances the clock by one second.
-v1::MetadataRecord AdvanceExpiryClock(const StoreImage& store);
+v1::MetadataRecord AdvanceExpiryClock(const StoreImage& store, int64_t seconds = 1);
 
 bool HasDueEntries(const MetadataImage& image);
 // Returns the records that delete at most `max_count` due entries, in the order of their deadlines.

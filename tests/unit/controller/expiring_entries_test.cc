@@ -43,6 +43,29 @@ TEST_F(ExpiringEntriesTest, EntryLastsItsTimeAndAtMostASecondLonger) {
   CommitAll();
 }
 
+TEST_F(ExpiringEntriesTest, LateTimersDoNotAddUp) {
+  Activate();
+  Submit(Expiring("k", 100));
+  int elapsed_ms = 0;
+  for (; Has("k"); elapsed_ms += 700) {
+    Advance(Ms(700));
+    controller().HandleTimer(now);
+  }
+  EXPECT_GE(elapsed_ms, 100'000);
+  EXPECT_LE(elapsed_ms, 101'700);
+}
+
+TEST_F(ExpiringEntriesTest, EntryThatIsWrittenWhileStepsAreOverdueDoesNotExpireEarly) {
+  Activate();
+  Submit(Expiring("other", 100));
+  Advance(Ms(4'500));
+  Submit(Expiring("k", 2));
+  RunTimersFor(Ms(1'999));
+  EXPECT_TRUE(Has("k"));
+  RunTimersFor(Ms(1'001));
+  EXPECT_FALSE(Has("k"));
+}
+
 TEST_F(ExpiringEntriesTest, PlainPutClearsTheTimeAndStopsTheClock) {
   Activate();
   Submit(Expiring("k", 1));
