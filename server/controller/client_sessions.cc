@@ -4,8 +4,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <memory>
 #include <optional>
-#include <set>
 #include <string_view>
 
 #include "server/base/errors.h"
@@ -22,6 +22,7 @@ namespace {
 constexpr Duration kLockReplyMargin = std::chrono::milliseconds(100);
 // Keeps one turn of the loop short when many sessions expire together.
 constexpr size_t kExpiryRecordsPerTurn = 500;
+constexpr size_t kSweptSessionsPerTurn = 5'000;
 
 // Returns true if another reply can be deferred. Otherwise a parked call is answered immediately
 // with lock number 0, and its client retries.
@@ -32,16 +33,15 @@ bool HasRoomForReply(const ClientSessions::Ports& ports) {
 }  // namespace
 
 void ClientSessions::Start(TimePoint now) {
-  for (const auto& [id, session] : image().sessions().sessions) {
-    GiveWholeTime(now, *session);
-    KVORUM_MUTANT(SessionTimeNotRegranted, expiries_.Set(session->session_id(), now));
-  }
-  EndSessionsOfBlocked(now);
+  started_ = now;
+  sweep_from_ = Uuid();
+  ContinueSweep(now);
 }
 
 void ClientSessions::Stop() {
   EndWaits(kNever);
-  expiries_ = {};
+  sweep_from_.reset();
+  ports_.plan.Discard(std::make_shared<Deadlines<std::string>>(std::exchange(expiries_, {})));
 }
 
 void ClientSessions::GiveWholeTime(TimePoint now, const v1::SessionRecord& session) {
@@ -88,30 +88,33 @@ void ClientSessions::OnEnding(const v1::SessionRecord& session) {
   }
 }
 
-void ClientSessions::EndSessionsOfBlocked(TimePoint now) {
+bool ClientSessions::IsBlocked(std::string_view principal) const {
   const AccessPolicy& access = ports_.config.access;
   const AclsImage& acls = image().acls();
-  if (access.authorization != Authorization::kOn || acls.block_states.empty()) {
+  return access.authorization == Authorization::kOn && acls.block_states.Contains(principal) &&
+         acls.IsBlocked(principal, access.RoleOf(principal) == PrincipalRole::kSuperUser);
+}
+
+void ClientSessions::ContinueSweep(TimePoint now) {
+  if (!sweep_from_.has_value()) {
     return;
   }
-  std::set<std::string_view> blocked;
-  for (const auto& owner : image().sessions().count_by_principal) {
-    if (acls.block_states.Contains(owner.key) &&
-        acls.IsBlocked(owner.key, access.RoleOf(owner.key) == PrincipalRole::kSuperUser)) {
-      blocked.insert(owner.key);
+  const auto& sessions = image().sessions().sessions;
+  auto next = sessions.lower_bound(*sweep_from_);
+  for (size_t count = 0; next != sessions.end() && count < kSweptSessionsPerTurn; ++next, ++count) {
+    const v1::SessionRecord& session = *next->value;
+    if (IsBlocked(session.principal())) {
+      expiries_.Set(session.session_id(), now);
+    } else if (!expiries_.Contains(session.session_id())) {
+      GiveWholeTime(now, session);
+      KVORUM_MUTANT(SessionTimeNotRegranted, expiries_.Set(session.session_id(), now));
     }
   }
-  if (blocked.empty()) {
-    return;
-  }
-  for (const auto& [id, session] : image().sessions().sessions) {
-    if (blocked.contains(session->principal())) {
-      expiries_.Set(session->session_id(), now);
-    }
-  }
+  sweep_from_ = next == sessions.end() ? std::nullopt : std::optional(next->key);
 }
 
 void ClientSessions::ExpireSessions(Now now) {
+  ContinueSweep(now.now);
   for (size_t count = 0; count < kExpiryRecordsPerTurn;) {
     const std::optional<std::string> id = expiries_.FirstDue(now.now);
     if (!id.has_value()) {
@@ -183,7 +186,7 @@ absl::StatusOr<v1::AcquireLockResponse> ClientSessions::DecideAndAppend(Now now,
 
 void ClientSessions::WakeWaiters(Now now) {
   if (std::exchange(may_have_new_block_, false)) {
-    EndSessionsOfBlocked(now.now);
+    sweep_from_ = Uuid();
   }
   for (const std::string& id : std::exchange(ended_, {})) {
     Wake(now, id);

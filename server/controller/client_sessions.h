@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "kvorum/v1/session.pb.h"
 #include "server/base/budget.h"
 #include "server/base/time.h"
+#include "server/base/uuid.h"
 #include "server/controller/controller_config.h"
 #include "server/controller/deadlines.h"
 #include "server/controller/deferred_replies.h"
@@ -57,7 +59,9 @@ class ClientSessions {
   void WakeWaiters(Now now);
 
   void ExpireSessions(Now now);
-  TimePoint NextSessionExpiry() const { return expiries_.Next(); }
+  TimePoint NextSessionExpiry() const {
+    return sweep_from_.has_value() ? started_ : expiries_.Next();
+  }
   // Answers the calls whose wait has ended by `now`, or all calls for kNever. Appends nothing.
   void EndWaits(TimePoint now);
   TimePoint NextWaitEnd() const { return wait_ends_.Next(); }
@@ -76,8 +80,10 @@ class ClientSessions {
 
   void GiveWholeTime(TimePoint now, const v1::SessionRecord& session);
   void OnEnding(const v1::SessionRecord& session);
-  // Makes the sessions of blocked principals expire now (metadata rule A8).
-  void EndSessionsOfBlocked(TimePoint now);
+  // Visits the next slice of the sessions. It sets the deadlines that are missing since Start, and
+  // makes the sessions of blocked principals expire now (metadata rule A8).
+  void ContinueSweep(TimePoint now);
+  bool IsBlocked(std::string_view principal) const;
   void AnswerOrPark(Now now, LockCall call);
   absl::StatusOr<v1::AcquireLockResponse> DecideAndAppend(Now now, LockCall& call);
   // Both do nothing if the session has no parked call.
@@ -87,7 +93,9 @@ class ClientSessions {
 
   const Ports ports_;
   Budget wait_budget_;
-  Deadlines<std::string> expiries_;         // of every session in the plan
+  TimePoint started_;
+  std::optional<Uuid> sweep_from_;          // absent if no sweep is running
+  Deadlines<std::string> expiries_;         // of every session that the first sweep has passed
   std::map<std::string, LockCall> parked_;  // by session
   Deadlines<std::string> wait_ends_;        // of `parked_`
   // The sessions that ended since the last WakeWaiters, and the namespace and key of each lock that

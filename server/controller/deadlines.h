@@ -26,6 +26,8 @@ class Deadlines {
     }
   }
 
+  bool Contains(const Id& id) const { return by_id_.contains(id); }
+
   TimePoint Next() const { return by_time_.empty() ? kNever : by_time_.begin()->first; }
 
   // Returns the id with the earliest deadline if it is due. Does not remove it.

@@ -82,6 +82,26 @@ TEST_F(ClientSessionsTest, ASessionHasItsWholeTimeFromEachRenewalAndEachNewLeade
   EXPECT_EQ(GetErrorReason(Renew(session)), ErrorReason::SESSION_EXPIRED);
 }
 
+TEST_F(ClientSessionsTest, NewLeaderSetsManyDeadlinesInSeveralTurns) {
+  config.max_idle_interval = {};
+  Activate();
+  v1::OpenSessionRequest request;
+  request.mutable_ttl()->set_seconds(10);
+  for (int i = 0; i < 5'001; ++i) {
+    caller = std::make_shared<const Caller>(Caller{.principal = "User:" + std::to_string(i % 8)});
+    Submit(request);
+  }
+  CommitAll();
+  ASSERT_EQ(committed->sessions().sessions.size(), 5'001U);
+  controller().Deactivate();
+  Activate();
+  EXPECT_LE(controller().NextDeadline(), now.now);
+  Pass(std::chrono::milliseconds(9'999));
+  EXPECT_EQ(committed->sessions().sessions.size(), 5'001U);
+  Pass(std::chrono::milliseconds(1));
+  EXPECT_TRUE(committed->sessions().sessions.empty());
+}
+
 TEST_F(ClientSessionsTest, WaitersAreServedInOrderWithoutAskingAgain) {
   Activate();
   const std::string late = Open();
