@@ -34,6 +34,7 @@ void Replay(const RecordBatch& batch, RecordParser& parser, MetadataDelta& delta
 void CommitApplier::ResetTo(std::shared_ptr<const MetadataImage> image, uint64_t chain_hash) {
   image_ = std::move(image);
   chain_hash_ = chain_hash;
+  applied_bytes_ += int64_t{1} << 40;  // more than any image has
   feed_.OnImage(image_);
 }
 
@@ -55,6 +56,7 @@ void CommitApplier::Apply(const std::vector<RecordBatch>& batches, const Metadat
       Replay(batch, parser, delta);
     }
     chain_hash_ = batch.chain_hash;
+    applied_bytes_ += static_cast<int64_t>(batch.encoded_size());
     provenance = {batch.end_offset(), batch.epoch, batch.append_time_ms};
     feed_.OnCommit({batch.base_offset, batch.end_offset(), batch.epoch,
                     batch.is_control ? nullptr : batch.payload, batch.append_time_ms});

@@ -31,9 +31,12 @@ class CommitApplier {
   const std::shared_ptr<const MetadataImage>& image() const { return image_; }
   // Of the log below applied_end().
   uint64_t chain_hash() const { return chain_hash_; }
+  // Returns a counter of the applied bytes. It jumps when a snapshot replaces the image.
+  int64_t applied_bytes() const { return applied_bytes_; }
 
  private:
   CommitFeed& feed_;
+  int64_t applied_bytes_ = 0;
   uint64_t chain_hash_;
   std::shared_ptr<const MetadataImage> image_;
 };

@@ -18,6 +18,15 @@ constexpr size_t kDigits = 16;
 constexpr size_t kPrefix = 2 * kDigits;    // offset, tag
 constexpr size_t kMaxOwnersPerImage = 16;  // bounds the cost of an eviction
 
+// Returns an estimate of the memory of the domains that can be large.
+int64_t BytesOf(const MetadataImage& image) {
+  constexpr int64_t kBytesPerEntity = 256;
+  const size_t others = image.topics().partition_count + image.sessions().sessions.size() +
+                        image.acls().by_id.size() + image.requests().count;
+  return image.entries().total.bytes + static_cast<int64_t>(image.requests().bytes) +
+         kBytesPerEntity * (image.entries().total.count + static_cast<int64_t>(others));
+}
+
 }  // namespace
 
 // A checksum, not a secret, as that of the list's own token.
@@ -51,8 +60,8 @@ absl::StatusOr<std::shared_ptr<const MetadataImage>> PinnedPages::Open(
   return MakeError(
       ErrorReason::PAGE_TOKEN_EXPIRED,
       fmt::format("the first page used the metadata at offset {}, which is not available on this "
-                  "node; the node that served it keeps {} versions, each for {} s after its last "
-                  "page; restart the list",
+                  "node; the node that served it keeps up to {} versions while they fit into its "
+                  "memory limit, each for {} s after its last page; restart the list",
                   offset, limits_.max_images,
                   std::chrono::duration_cast<std::chrono::seconds>(limits_.max_age).count()));
 }
@@ -73,6 +82,7 @@ std::string PinnedPages::Pin(TimePoint now, std::shared_ptr<const MetadataImage>
     pinned.owners.emplace(owner.name);
   }
   if (!pinned.lease) {
+    pinned.gauge = current_;  // a new image is always the current one
     pinned.lease = *budget_.Acquire(owner, {});
     pinned.lease.Resize({.count = 1});
   }
@@ -80,8 +90,8 @@ std::string PinnedPages::Pin(TimePoint now, std::shared_ptr<const MetadataImage>
 }
 
 void PinnedPages::Finish(Offset offset) {
-  if (const auto it = images_.find(offset); it != images_.end() && it->second.open_lists > 0) {
-    --it->second.open_lists;
+  if (const auto it = images_.find(offset); it != images_.end() && --it->second.open_lists == 0) {
+    images_.erase(it);
   }
 }
 
@@ -98,7 +108,7 @@ void PinnedPages::EvictOne() {
     for (const std::string& owner : pinned.owners) {
       least = std::min(least, held[owner]);
     }
-    return std::tuple(pinned.open_lists > 0, SIZE_MAX - least, pinned.was_continued,
+    return std::tuple(SIZE_MAX - least, pinned.was_continued,
                       pinned.was_continued ? 0 : pinned.largest_page, pinned.last_page);
   };
   images_.erase(std::min_element(
@@ -106,9 +116,32 @@ void PinnedPages::EvictOne() {
       [&rank](const auto& a, const auto& b) { return rank(a.second) < rank(b.second); }));
 }
 
-void PinnedPages::Expire(TimePoint now) {
+bool PinnedPages::ChargeImages() {
+  int64_t total = 0;
+  int64_t limit = std::max(limits_.max_bytes, current_.image_bytes);
+  const Gauge* newer = &current_;
+  for (auto at = images_.rbegin(); at != images_.rend(); ++at) {
+    Pinned& pinned = at->second;
+    // Bytes that were written and did not enlarge the store have replaced others.
+    const Gauge& own = pinned.gauge;
+    const int64_t replaced =
+        (newer->applied_bytes - own.applied_bytes) - (newer->entry_bytes - own.entry_bytes);
+    const int64_t bytes = std::clamp<int64_t>(replaced, 0, own.image_bytes);
+    pinned.lease.Resize({.count = 1, .bytes = static_cast<size_t>(bytes)});
+    total += bytes;
+    limit = std::max(limit, own.image_bytes);
+    newer = &own;
+  }
+  return total > limit;
+}
+
+void PinnedPages::OnApplied(TimePoint now, const MetadataImage& current, int64_t applied_bytes) {
+  current_ = {applied_bytes, current.entries().total.bytes, BytesOf(current)};
   std::erase_if(images_,
                 [&](const auto& item) { return now - item.second.last_page >= limits_.max_age; });
+  while (ChargeImages()) {
+    EvictOne();
+  }
 }
 
 }  // namespace kvorum

@@ -15,6 +15,9 @@ namespace kvorum {
 
 struct PinnedPagesLimits {
   size_t max_images = 64;
+  // The memory that only these images keep. The size of the metadata applies if that is larger, so
+  // that a single list always fits.
+  int64_t max_bytes = 64 << 20;
   Duration max_age = std::chrono::minutes(2);  // since the last page
 };
 
@@ -43,16 +46,25 @@ class PinnedPages {
   // Keeps `image` for the next page and returns the token for it. REQUIRES: `token` is not empty.
   std::string Pin(TimePoint now, std::shared_ptr<const MetadataImage> image,
                   const std::string& token, BudgetOwner owner, PageFacts page);
-  // Notes that a list of several pages has received its last one, from the image at `offset`.
+  // Notes that a list of several pages has received its last one, from the image at `offset`. The
+  // image is released unless another list uses it.
   void Finish(Offset offset);
 
-  // Lets go of what nobody has listed for long.
-  void Expire(TimePoint now);
+  // Releases the images that have expired or exceed the limit of bytes. Call it after each change
+  // of the current image, with CommitApplier::applied_bytes.
+  void OnApplied(TimePoint now, const MetadataImage& current, int64_t applied_bytes);
 
   size_t size() const { return images_.size(); }
 
  private:
+  // The counters from which the memory between two images is estimated.
+  struct Gauge {
+    int64_t applied_bytes = 0;
+    int64_t entry_bytes = 0;
+    int64_t image_bytes = 0;
+  };
   struct Pinned {
+    Gauge gauge;
     std::shared_ptr<const MetadataImage> image;
     TimePoint last_page;
     size_t open_lists = 0;
@@ -62,15 +74,18 @@ class PinnedPages {
     Budget::Lease lease;  // of the first owner
   };
 
-  // Drops an image whose lists have finished, or else one of the owner that holds the most. Of
-  // those, an image that no list has continued goes first, because small pages are often only
-  // existence checks. Ties go to the smallest page size, and then to the least recent use.
+  // Drops an image of the owner that holds the most. Of those, an image that no list has continued
+  // goes first, because small pages are often only existence checks. Ties go to the smallest page
+  // size, and then to the least recent use.
   void EvictOne();
+  // Charges each image the memory that no newer one shares. Returns true if the sum is too large.
+  bool ChargeImages();
   std::string TagOf(Offset offset, const std::string& token) const;
 
   const PinnedPagesLimits limits_;
   const uint64_t generation_;
   Budget budget_;  // only reports usage, because a full table evicts instead of refusing
+  Gauge current_;
   std::map<Offset, Pinned> images_;  // by their end
 };
 

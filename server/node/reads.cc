@@ -271,7 +271,7 @@ void Reads::OnApplied(Now now) {
     const Key key = waiting_.begin()->first;
     Resume(now, key.first, Unpark(key));
   }
-  pages_.Expire(now.now);
+  pages_.OnApplied(now.now, *ports_.applier.image(), ports_.applier.applied_bytes());
 }
 
 void Reads::Expire(Now now) {

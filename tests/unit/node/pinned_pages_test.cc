@@ -156,6 +156,39 @@ TEST_F(PagesTest, AScanOutlastsExistenceChecksAndFinishedLists) {
   turn_page(scan);
 }
 
+TEST_F(PagesTest, ImageIsReleasedWhenItsLastListEnds) {
+  Begin();
+  v1::ListEntriesRequest rest = Page(FirstToken(leader));
+  FirstToken(leader);
+  rest.mutable_page()->set_page_size(10);
+  Put("b");
+  EXPECT_TRUE(Ask(leader, rest)->is_ok());
+  EXPECT_TRUE(Ask(leader, rest)->is_ok()) << "the second list";
+  EXPECT_EQ(Ask(leader, rest)->reason(), ErrorReason::PAGE_TOKEN_EXPIRED);
+}
+
+TEST_F(PagesTest, AbandonedListsShareALimitOfBytesThatOneListNeverExceeds) {
+  cluster.base_config.pinned_pages.max_bytes = 100'000;
+  Begin();
+  v1::PutEntryRequest large;
+  large.set_key("large");
+  large.set_value(std::string(40'000, 'x'));
+  Commit(large);
+  const std::string lone = FirstToken(leader);
+  for (int i = 0; i < 10; ++i) {
+    Commit(large);
+  }
+  EXPECT_TRUE(Ask(leader, Page(lone))->is_ok());
+  std::vector<std::string> tokens;
+  for (int i = 0; i < 10; ++i) {
+    tokens.push_back(FirstToken(leader));
+    Commit(large);
+  }
+  const auto is_kept = [&](const std::string& token) { return Ask(leader, Page(token))->is_ok(); };
+  EXPECT_EQ(std::ranges::count_if(tokens, is_kept), 1);
+  EXPECT_TRUE(is_kept(lone)) << "it was continued";
+}
+
 TEST_F(PagesTest, AForgedOrForeignTokenIsRefused) {
   Begin();
   const std::string token = FirstToken(leader);
