@@ -28,6 +28,9 @@ struct RequestContext {
   std::shared_ptr<Cancellation> cancellation = nullptr;  // null if nothing cancels the request
   std::shared_ptr<QuotaClient> quota_client = nullptr;   // null if no mutation quota applies
   bool may_run_in_place = true;  // on the caller's thread, if the node loop is idle
+  // True if a follower forwards the request after NOT_CONTROLLER, and the caller has asked for that
+  // because it cannot choose a controller.
+  bool is_behind_proxy = false;
   // The gRPC name of the connection's other end. It is set only for HoldSession.
   std::string peer = std::string();
 

@@ -233,8 +233,11 @@ absl::StatusOr<controller::QueryReply> Reads::AnswerFromImage(Now now, const Req
   if constexpr (IsList<Request>) {
     if (!request.page().page_token().empty()) {
       unpinned = request;
-      KVORUM_ASSIGN_OR_RETURN(
-          image, pages_.Open(now.now, image, *unpinned->mutable_page()->mutable_page_token()));
+      auto opened = pages_.Open(now.now, image, *unpinned->mutable_page()->mutable_page_token());
+      if (absl::IsAborted(opened.status()) && IsForLeader(call)) {
+        return ports_.serving_state.NotLeader();
+      }
+      KVORUM_ASSIGN_OR_RETURN(image, std::move(opened));
     }
     if (const OffsetAndEpoch at = image->provenance().position();
         request.options().has_min_position() &&
@@ -260,9 +263,18 @@ absl::StatusOr<controller::QueryReply> Reads::AnswerFromImage(Now now, const Req
                           kvorum::Query(context, unpinned.has_value() ? *unpinned : request));
   *response.mutable_header() = ports_.serving_state.MakeHeader();
   if constexpr (IsList<Request>) {
+    if (!response.page().next_page_token().empty() && image == newest && IsForLeader(call) &&
+        request.options().consistency() != v1::CONSISTENCY_LOCAL) {
+      return ports_.serving_state.NotLeader();
+    }
     FinishPage(now, request.page(), std::move(image), call, response);
   }
   return controller::QueryReply(std::move(response));
+}
+
+bool Reads::IsForLeader(const RequestContext& call) const {
+  return call.is_behind_proxy && !ports_.core.is_leader() &&
+         ports_.core.heard_leader_id().has_value();
 }
 
 void Reads::OnApplied(Now now) {

@@ -83,6 +83,9 @@ class Reads {
   template <typename Request>
   absl::StatusOr<controller::QueryReply> AnswerFromImage(Now now, const Request& request,
                                                          const RequestContext& call);
+  // Returns true if the leader must serve this caller's lists of several pages. Behind a proxy, the
+  // next page can reach any controller, and only the leader can be reached from all of them.
+  bool IsForLeader(const RequestContext& call) const;
   // Sets the position of a list's page, and keeps `image` if another page follows.
   template <typename Response>
   void FinishPage(Now now, const v1::PageRequest& page, std::shared_ptr<const MetadataImage> image,

@@ -87,6 +87,7 @@ class UnaryCalls {
       reply(known.ok() ? parsed : known.status());
       return reactor;
     }
+    known->is_behind_proxy = reply.retained != nullptr && AsksForForwarding(*context);
     absl::StatusOr<Admission> admission = Admit(runner_, kind, request, *known);
     if (!admission.ok()) {
       reply(admission.status());

@@ -189,6 +189,25 @@ TEST_F(PagesTest, AbandonedListsShareALimitOfBytesThatOneListNeverExceeds) {
   EXPECT_TRUE(is_kept(lone)) << "it was continued";
 }
 
+TEST_F(PagesTest, FollowerLeavesTheLongListsOfAProxysCallerToTheLeader) {
+  Begin();
+  const auto ask_follower = [&](const v1::ListEntriesRequest& request) {
+    const auto answer = std::make_shared<Answer<controller::QueryReply>>();
+    cluster.at(other).node().requests().HandleQuery(cluster.now, request, {.is_behind_proxy = true},
+                                                    Into(answer));
+    cluster.RunUntil([&] { return !answer->is_waiting(); });
+    return answer->status();
+  };
+  EXPECT_TRUE(ask_follower({}).ok());
+  EXPECT_EQ(GetErrorReason(ask_follower(Page(""))), ErrorReason::NOT_CONTROLLER);
+  const std::string token = FirstToken(leader);
+  Put("b");
+  EXPECT_EQ(GetErrorReason(ask_follower(Page(token))), ErrorReason::NOT_CONTROLLER);
+  v1::ListEntriesRequest local = Page("");
+  local.mutable_options()->set_consistency(v1::CONSISTENCY_LOCAL);
+  EXPECT_TRUE(ask_follower(local).ok());
+}
+
 TEST_F(PagesTest, AForgedOrForeignTokenIsRefused) {
   Begin();
   const std::string token = FirstToken(leader);
