@@ -23,7 +23,7 @@ CommitReader::Next CommitReader::FindNext(const CommittedTail& ring, bool is_fil
   switch (ring.Locate(position_)) {
     case CommittedTail::Place::kFound:
       current_ = ring.EntryAt(position_.offset);
-      current_bytes_ = is_filtered ? current_->bytes : 0;
+      is_current_filtered_ = is_filtered;
       return Next::kCommit;
     case CommittedTail::Place::kBelow:
       return Next::kNotHere;
@@ -46,6 +46,7 @@ bool CommitReader::AddPart(MessageBuilder& message) {
     position_ = {current_->to, current_->epoch};
     current_.reset();
     current_bytes_ = 0;
+    is_current_filtered_ = false;
     next_part_ = 0;
   }
   return true;

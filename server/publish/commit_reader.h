@@ -28,8 +28,10 @@ class CommitReader {
     backlog_bytes_ += entry->bytes;
     backlog_.push_back(std::move(entry));
   }
-  // Returns the size of the commits that this reader keeps alive, except those of the common ring.
+  // Returns the size of the commits from the log that this reader keeps alive.
   size_t buffered_bytes() const { return backlog_bytes_ + current_bytes_; }
+  // Returns the commit of a filter's ring that this reader keeps alive, or null.
+  TailEntryPtr shared_commit() const { return is_current_filtered_ ? current_ : nullptr; }
 
   enum class Next {
     kCommit,   // a commit can be added
@@ -48,6 +50,7 @@ class CommitReader {
   size_t next_part_ = 0;
   size_t backlog_bytes_ = 0;
   size_t current_bytes_ = 0;
+  bool is_current_filtered_ = false;
 };
 
 }  // namespace kvorum::publish

@@ -53,6 +53,7 @@ class StreamCursor {
   bool IsNextWithin(size_t bytes) const;
   // Returns an estimate of the memory that the cursor keeps for its later messages.
   size_t BufferedBytes() const;
+  TailEntryPtr shared_commit() const { return commits_.shared_commit(); }  // not in BufferedBytes
 
   // Replaces the filter given to the constructor. REQUIRES: is_locating().
   void SetFilter(std::shared_ptr<const SubscriptionFilter> filter, bool filter_changed) {

@@ -15,9 +15,10 @@ StreamCursor::Need Subscription::Fill(MessageBuilder& message) {
   return need;
 }
 
-absl::Status Subscription::Admit(Budget& slots, Budget& buffers, size_t request_bytes,
-                                 size_t filter_bytes) {
+absl::Status Subscription::Admit(Budget& slots, Budget& buffers, SharedCharges& shared,
+                                 size_t request_bytes, size_t filter_bytes) {
   request_bytes_ = request_bytes;
+  shared_charges_ = &shared;
   KVORUM_ASSIGN_OR_RETURN(
       slot_, slots.Acquire(owner(), {.count = 1, .bytes = request_bytes + filter_bytes}));
   KVORUM_ASSIGN_OR_RETURN(buffer_, buffers.Acquire(owner(), {}));
@@ -34,6 +35,23 @@ void Subscription::ChargeBuffer(size_t message_bytes) {
   if (bytes != buffer_.amount().bytes) {
     buffer_.Resize({.bytes = bytes});
   }
+  if (const TailEntryPtr commit = cursor_.shared_commit(); commit.get() != shared_commit_.get()) {
+    shared_commit_ =
+        commit == nullptr ? nullptr : shared_charges_->Hold(commit, commit->bytes, owner());
+  }
+}
+
+void Subscription::ChargeMessage(const Delivery& message) {
+  constexpr size_t kMinSharedBytes = 1024;  // smaller pieces are not worth a look-up
+  size_t own_bytes = 0;
+  for (const SharedBytes& piece : message) {
+    if (piece->size() < kMinSharedBytes) {
+      own_bytes += piece->size();
+    } else {
+      shared_pieces_.push_back(shared_charges_->Hold(piece, piece->size(), owner()));
+    }
+  }
+  ChargeBuffer(own_bytes);
 }
 
 void Subscription::Abandon(TimePoint now) {
@@ -51,6 +69,7 @@ void Subscription::OnTaken() {
   KVORUM_CHECK(!is_ready_, "subscription {} was ready already", id_);
   is_ready_ = true;
   stall_deadline_ = kNever;
+  shared_pieces_.clear();
   ChargeBuffer(0);
 }
 

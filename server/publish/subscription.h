@@ -6,12 +6,14 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "server/base/budget.h"
 #include "server/base/ids.h"
 #include "server/base/time.h"
 #include "server/publish/message_builder.h"
+#include "server/publish/shared_charges.h"
 #include "server/publish/stream_access.h"
 #include "server/publish/stream_cursor.h"
 #include "server/publish/subscriber_sink.h"
@@ -48,13 +50,16 @@ class Subscription {
 
   // Takes a place in `slots` and an empty lease of `buffers`, or returns CLASS_SHED. The bytes of
   // the filter are charged until the stream starts, when its ring takes them over.
-  absl::Status Admit(Budget& slots, Budget& buffers, size_t request_bytes, size_t filter_bytes);
+  absl::Status Admit(Budget& slots, Budget& buffers, SharedCharges& shared, size_t request_bytes,
+                     size_t filter_bytes);
   // Returns true if the stream may build a message of up to `bytes`. A stream that still holds
   // memory may always continue, because it could not free that memory otherwise.
   bool ReserveBuffer(size_t bytes);
-  bool holds_buffer() const { return buffer_.amount().bytes > 0; }
+  bool holds_buffer() const { return buffer_.amount().bytes > 0 || shared_commit_ != nullptr; }
   // Sets the charge to `message_bytes` in flight plus the cursor's memory.
   void ChargeBuffer(size_t message_bytes);
+  // Like ChargeBuffer, but a large piece of `message` is charged once for all streams that send it.
+  void ChargeMessage(const Delivery& message);
 
   StreamCursor::Need Fill(MessageBuilder& message);
   bool is_unconfirmed(TimePoint now) const {
@@ -94,6 +99,9 @@ class Subscription {
   size_t request_bytes_ = 0;
   Budget::Lease buffer_;
   size_t message_bytes_ = 0;  // the charged part of the delivery in flight
+  SharedCharges* shared_charges_ = nullptr;
+  std::vector<SharedCharges::Share> shared_pieces_;  // of the delivery in flight
+  SharedCharges::Share shared_commit_;
 };
 
 }  // namespace kvorum::publish

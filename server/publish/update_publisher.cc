@@ -127,8 +127,8 @@ SubscriptionId UpdatePublisher::Subscribe(TimePoint now, const v1::SubscribeRequ
       return id;
     }
   }
-  if (absl::Status status =
-          subscription.Admit(slots_, buffers_, request.ByteSizeLong(), filter_bytes);
+  if (absl::Status status = subscription.Admit(slots_, buffers_, shared_charges_,
+                                               request.ByteSizeLong(), filter_bytes);
       !status.ok()) {
     Close(subscription, std::move(status));
     return id;
@@ -227,7 +227,11 @@ void UpdatePublisher::Pump(TimePoint now, Subscription& subscription) {
     GoAway(subscription, "this controller is not in sync with the quorum");
     subscription.Fill(message);
   }
-  subscription.ChargeBuffer(subscription.holds_buffer() ? message.bytes() : 0);
+  if (subscription.holds_buffer()) {
+    subscription.ChargeMessage(message.delivery());
+  } else {
+    subscription.ChargeBuffer(0);
+  }
   if (message.empty()) {
     return;
   }

@@ -141,6 +141,7 @@ class UpdatePublisher {
   SharedMessages shared_;
   Budget slots_;
   Budget buffers_;
+  SharedCharges shared_charges_{buffers_};
   Subscriptions subscriptions_;
   SubscriptionQueue unchecked_;   // these wait for a check of their permissions
   SubscriptionQueue unbuffered_;  // these wait for memory, and have no delivery in flight

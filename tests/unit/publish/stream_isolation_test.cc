@@ -185,6 +185,29 @@ TEST_F(StreamIsolationTest, UnreadStreamsWaitForMemoryAndDelayNobodyElse) {
   EXPECT_EQ(Used("stream_buffers").bytes, 0U);
 }
 
+TEST_F(StreamIsolationTest, PausedWatchesOfOneValueAreChargedOnceToAnOwnerThatHoldsIt) {
+  config.buffer_max_bytes = 4 << 20;
+  Start();
+  Stream& reader = Open(UserCaller("alice"), Watch(""));
+  for (int i = 0; i < 100; ++i) {
+    Open(UserCaller("bob"), Watch(""));
+  }
+  Publish(history.AddPuts(1, 500'000));
+  for (const Stream& stream : streams) {
+    EXPECT_TRUE(stream.outstanding);
+  }
+  TakeAllOf(reader, reader.id);
+  EXPECT_GE(Used("stream_buffers").bytes, 500'000U);
+  EXPECT_LT(Used("stream_buffers").bytes, 600'000U);
+  for (const BudgetUsage& usage : config.budgets->Report()) {
+    if (usage.resource == "stream_buffers") {
+      EXPECT_EQ(usage.largest.at(0).owner, "User:bob");
+    }
+  }
+  ReadAll();
+  EXPECT_EQ(Used("stream_buffers").bytes, 0U);
+}
+
 TEST_F(StreamIsolationTest, StalledAndWaitingStreamsEndButOneThatIsReadDoesNot) {
   config.buffer_max_bytes = 2 << 20;
   Start();
