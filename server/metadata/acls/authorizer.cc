@@ -111,16 +111,19 @@ void Authorizer::Ask(const Question& question, std::string_view principal,
   }
 }
 
-void Authorizer::AskWhatCovers(const Question& question, std::string_view principal,
-                               std::string_view name, Answer& answer) const {
+size_t Authorizer::AskWhatCovers(const Question& question, std::string_view principal,
+                                 std::string_view name, Answer& answer) const {
   Ask(question, principal, v1::ACL_PATTERN_TYPE_LITERAL, kEveryName, answer);
+  size_t length = 0;
   // A prefix may hide a shorter one in any order of names, so each length in use is looked up.
   auto it = acls_.prefix_lengths.lower_bound(AclPrefixLength{principal, question.type, 0});
-  for (; it != acls_.prefix_lengths.end() && it->key.length <= name.size() &&
+  for (; !answer.is_denied && it != acls_.prefix_lengths.end() && it->key.length <= name.size() &&
          it->key.type == question.type && it->key.principal == principal;
        ++it) {
-    Ask(question, principal, v1::ACL_PATTERN_TYPE_PREFIXED, name.substr(0, it->key.length), answer);
+    length = it->key.length;
+    Ask(question, principal, v1::ACL_PATTERN_TYPE_PREFIXED, name.substr(0, length), answer);
   }
+  return length;
 }
 
 void Authorizer::AskWhatIsBelow(const Question& question, std::string_view principal,
@@ -238,6 +241,20 @@ std::optional<std::string_view> Authorizer::NextCandidate(v1::AclOperation opera
     }
   });
   return next;
+}
+
+std::optional<std::string_view> Authorizer::DeniedPrefix(v1::AclOperation operation,
+                                                         v1::AclResourceType type,
+                                                         std::string_view name) const {
+  std::optional<size_t> shortest;
+  VisitPrincipals([&](std::string_view principal) {
+    Answer answer;
+    const size_t length = AskWhatCovers({operation, type}, principal, name, answer);
+    if (answer.is_denied) {
+      shortest = std::min(shortest.value_or(length), length);
+    }
+  });
+  return shortest.has_value() ? std::optional(name.substr(0, *shortest)) : std::nullopt;
 }
 
 bool Authorizer::AllowsToBe(BrokerId broker) const {

@@ -32,6 +32,10 @@ class Authorizer {
   std::optional<std::string_view> NextCandidate(v1::AclOperation operation,
                                                 v1::AclResourceType type,
                                                 std::string_view name) const;
+  // Returns the shortest prefix of `name` that a DENY covers, or nullopt if there is none. If
+  // `name` is not allowed, neither is any other name with that prefix.
+  std::optional<std::string_view> DeniedPrefix(v1::AclOperation operation, v1::AclResourceType type,
+                                               std::string_view name) const;
 
   // Returns true if the caller has this broker's certificate, or may act for any broker through
   // CLUSTER_ACTION.
@@ -66,8 +70,9 @@ class Authorizer {
   // cover `name`, and those that begin with `prefix`, respectively.
   void Ask(const Question& question, std::string_view principal, v1::AclPatternType pattern,
            std::string_view name, Answer& answer) const;
-  void AskWhatCovers(const Question& question, std::string_view principal, std::string_view name,
-                     Answer& answer) const;
+  // Stops at a denial, and returns the length of the last prefix that it has asked for.
+  size_t AskWhatCovers(const Question& question, std::string_view principal, std::string_view name,
+                       Answer& answer) const;
   void AskWhatIsBelow(const Question& question, std::string_view principal,
                       v1::AclPatternType pattern, std::string_view prefix, Answer& answer) const;
   bool Permits(const Question& question, const Answer& answer) const;

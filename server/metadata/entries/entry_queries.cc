@@ -141,7 +141,7 @@ std::string_view FillListPage(const QueryContext& context, const v1::ListEntries
       response.add_prefixes()->assign(folded);
     }
   }
-  return {};
+  return scan.is_exhausted() ? last : std::string_view();
 }
 
 // Narrows `range` to the keys after `after`, up to and including `last`. Either can be empty.
@@ -213,6 +213,13 @@ absl::StatusOr<v1::ListEntriesResponse> Query(const QueryContext& context,
   }
   v1::ListEntriesResponse response;
   const std::string_view last = FillListPage(context, request, scan, page, response);
+  if (last.empty() && scan.is_exhausted()) {
+    // A page token would reveal a hidden key.
+    return MakeError(ErrorReason::POLICY_VIOLATION,
+                     fmt::format("the list found no entry that you may see in {} checks of your "
+                                 "ACLs; narrow its range, or use prefixes in the ACLs",
+                                 kMaxCheckedKeys));
+  }
   if (!last.empty() && selection.limit() > 0) {
     response.mutable_next_after()->assign(last);
   } else if (!last.empty()) {

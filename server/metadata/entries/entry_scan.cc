@@ -35,53 +35,84 @@ void EntryScan::SkipPrefix(std::string_view prefix) {
 }
 
 const StoredEntry* EntryScan::Following() {
-  if (!FindVisible(next_)) {
-    return nullptr;
+  while (next_ != entries_.end() && window_.Contains(next_->key) && MayCheck()) {
+    const StoredEntry* entry = next_->value.get();
+    if (IsVisible(next_->key)) {
+      ++next_;
+      return entry;
+    }
+    SkipHidden(next_->key);
   }
-  const StoredEntry* entry = next_->value.get();
-  ++next_;
-  return entry;
+  return nullptr;
 }
 
 const StoredEntry* EntryScan::Previous() {
-  const auto* last = entries_.FindLast(
-      [this](const EntryKey& key) { return key < window_.start() || window_.Contains(key); });
-  if (last != nullptr && window_.Contains(last->key) && !IsVisible(last->key)) {
-    // Hidden entries can only be skipped forwards, so bisect for the last visible one.
-    last = entries_.FindLast([this](const EntryKey& key) {
-      auto at = entries_.lower_bound(key);
-      return key < window_.start() || FindVisible(at);
-    });
+  while (true) {
+    const auto* last = entries_.FindLast(
+        [this](const EntryKey& key) { return key < window_.start() || window_.Contains(key); });
+    if (last == nullptr || !window_.Contains(last->key) || !MayCheck()) {
+      return nullptr;
+    }
+    if (IsVisible(last->key)) {
+      SkipKey(last->key.key);
+      return last->value.get();
+    }
+    SkipHidden(last->key);
   }
-  if (last == nullptr || !window_.Contains(last->key)) {
-    return nullptr;
-  }
-  SkipKey(last->key.key);
-  return last->value.get();
 }
 
-bool EntryScan::IsVisible(const EntryKey& key) const {
-  return context_.viewer == nullptr ||
-         context_.viewer->Allows(needed_, v1::ACL_RESOURCE_TYPE_ENTRY,
+bool EntryScan::MayCheck() {
+  is_exhausted_ = checked_ >= kMaxCheckedKeys;
+  return !is_exhausted_;
+}
+
+bool EntryScan::IsVisible(const EntryKey& key) {
+  if (context_.viewer == nullptr) {
+    return true;
+  }
+  ++checked_;
+  return context_.viewer->Allows(needed_, v1::ACL_RESOURCE_TYPE_ENTRY,
                                  EntryResourceName(key.name_space, key.key));
 }
 
-bool EntryScan::FindVisible(Entries::const_iterator& at) const {
-  const auto is_inside = [&] { return at != entries_.end() && window_.Contains(at->key); };
-  while (is_inside() && !IsVisible(at->key)) {
-    ++at;
-    if (!is_inside()) {
-      break;
-    }
-    const std::string_view name_space = at->key.name_space;
-    const std::string prefix = EntryResourceName(name_space, "");
-    const std::string name = EntryResourceName(name_space, at->key.key);
-    const auto from = context_.viewer->NextCandidate(needed_, v1::ACL_RESOURCE_TYPE_ENTRY, name);
-    at = from.has_value() && from->starts_with(prefix)
-             ? entries_.lower_bound(EntryKey{name_space, from->substr(prefix.size())})
-             : entries_.end();
+std::optional<std::string> EntryScan::NextCandidate(const EntryKey& key) {
+  ++checked_;
+  const std::string name = EntryResourceName(key.name_space, key.key);
+  const std::string_view prefix = std::string_view(name).substr(0, key.name_space.size() + 1);
+  const auto next = context_.viewer->NextCandidate(needed_, v1::ACL_RESOURCE_TYPE_ENTRY, name);
+  return next.has_value() && next->starts_with(prefix)
+             ? std::optional<std::string>(next->substr(prefix.size()))
+             : std::nullopt;
+}
+
+void EntryScan::SkipHidden(EntryKey key) {
+  const auto skip_all = [this] { window_.LowerEnd(""); };
+  const std::string name = EntryResourceName(key.name_space, key.key);
+  if (const auto denied =
+          context_.viewer->DeniedPrefix(needed_, v1::ACL_RESOURCE_TYPE_ENTRY, name)) {
+    const size_t offset = key.name_space.size() + 1;
+    return denied->size() <= offset ? skip_all() : SkipPrefix(denied->substr(offset));
   }
-  return is_inside();
+  SkipKey(key.key);
+  const std::optional<std::string> next = NextCandidate(key);
+  if (next == key.key) {
+    return;  // only this key is denied
+  }
+  if (is_reverse_) {
+    // Candidates can only be found forwards, so bisect for the last entry that has one before
+    // `key`.
+    const auto* last = entries_.FindLast([&](const EntryKey& earlier) {
+      return earlier < window_.start() ||
+             (window_.Contains(earlier) &&
+              NextCandidate(earlier).value_or(std::string(key.key)) < key.key);
+    });
+    window_.LowerEnd(last != nullptr && window_.Contains(last->key) ? KeyAfter(last->key.key) : "");
+  } else if (next.has_value()) {
+    window_.RaiseStart(*next);
+    next_ = entries_.lower_bound(window_.start());
+  } else {
+    skip_all();
+  }
 }
 
 }  // namespace kvorum

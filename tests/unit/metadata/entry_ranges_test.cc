@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "server/metadata/entries/entry_scan.h"
 #include "server/metadata/record_codec.h"
 #include "tests/unit/metadata/store_world.h"
 
@@ -132,6 +133,54 @@ TEST_F(EntryRangesTest, ListsShowOnlyVisibleEntriesAndTheirPrefixes) {
   const Authorizer viewer(world_.image().acls(), *alice_);
   for (int i = 0; i < 100; ++i) {
     ExpectListed(keys, DrawList(), &viewer);
+  }
+}
+
+TEST_F(EntryRangesTest, ListsAgreeWithTheAuthorizerUnderRandomAcls) {
+  const std::set<std::string> keys = PutDrawnKeys(200);
+  for (int round = 0; round < 30; ++round) {
+    const std::string name = "/a" + DrawText(2) + (random_.OneIn(1, 2) ? "*" : "");
+    v1::AclBinding acl =
+        AllowUser("alice", v1::ACL_OPERATION_ALL, v1::ACL_RESOURCE_TYPE_ENTRY, name);
+    if (name.size() > 4 && random_.OneIn(1, 2)) {
+      acl.set_permission(v1::ACL_PERMISSION_DENY);
+    }
+    ASSERT_TRUE(world_.Run(CreateAcls({acl})).ok());
+    const Authorizer viewer(world_.image().acls(), *alice_);
+    std::set<std::string> visible = keys;
+    std::erase_if(visible, [&](const std::string& key) {
+      return !viewer.Allows(v1::ACL_OPERATION_READ, v1::ACL_RESOURCE_TYPE_ENTRY, "/" + key);
+    });
+    for (int i = 0; i < 6; ++i) {
+      ExpectListed(visible, DrawList(), &viewer);
+    }
+  }
+}
+
+TEST_F(EntryRangesTest, ListSkipsADeniedPrefixAndEndsAPageAfterTooManyChecks) {
+  PutAll({"a", "z"});
+  for (int64_t i = 0; i <= kMaxCheckedKeys; ++i) {
+    v1::MetadataRecord record;
+    record.mutable_entry()->set_key("secret/" + std::to_string(i));
+    record.mutable_entry()->set_version(world_.context().next_offset.value());
+    world_.Apply({record});
+  }
+  Grant(v1::ACL_OPERATION_READ, "/*");
+  const auto list = [&](bool is_reverse) {
+    v1::ListEntriesRequest request;
+    request.mutable_selection()->set_count_only(true);
+    request.mutable_selection()->set_reverse(is_reverse);
+    const Authorizer viewer(world_.image().acls(), *alice_);
+    return Query({.image = world_.image(), .viewer = &viewer}, request).value();
+  };
+  EXPECT_EQ(list(false).count(), kMaxCheckedKeys);
+  v1::AclBinding denial =
+      AllowUser("alice", v1::ACL_OPERATION_ALL, v1::ACL_RESOURCE_TYPE_ENTRY, "/secret/*");
+  denial.set_permission(v1::ACL_PERMISSION_DENY);
+  ASSERT_TRUE(world_.Run(CreateAcls({denial})).ok());
+  for (const bool is_reverse : {false, true}) {
+    EXPECT_EQ(list(is_reverse).count(), 2);
+    EXPECT_EQ(list(is_reverse).page().next_page_token(), "");
   }
 }
 
