@@ -108,6 +108,7 @@ struct CommandContext {
   const Caller* caller = nullptr;        // null if the caller is not authenticated
   CommandAccount* account = nullptr;
   const SizeReports* sizes = nullptr;  // null if no sizes are known
+  bool checks_entry_limits = true;     // false if a transaction checks its net growth instead
 };
 
 // Decided facts and the reply, whose header is the node's to fill. Without records the reply waits

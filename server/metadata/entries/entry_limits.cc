@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -124,6 +125,9 @@ EntryUsage NamespaceLimits(const StoreImage& store, std::string_view name_space,
 
 absl::Status CheckEntryLimits(const CommandContext& context, std::string_view name_space,
                               const EntryUsage& growth, bool is_lock) {
+  if (!context.checks_entry_limits) {
+    return absl::OkStatus();
+  }
   const EntriesImage& entries = context.image.entries();
   const StoreImage& store = context.image.store();
   absl::Status status =
@@ -133,6 +137,23 @@ absl::Status CheckEntryLimits(const CommandContext& context, std::string_view na
   status.Update(CheckUsage(nullptr, &entries.total, growth, StoreLimits(store, context.limits)));
   return !status.ok() && is_lock && FitsLockReserve(context, name_space, growth) ? absl::OkStatus()
                                                                                  : status;
+}
+
+bool IsNetGrowthAllowed(const CommandContext& context, const EntriesImage& after) {
+  const auto fits = [](const EntryUsage* before, const EntryUsage& used, const EntryUsage& limits) {
+    return used.count <= std::max(limits.count, before == nullptr ? 0 : before->count) &&
+           used.bytes <= std::max(limits.bytes, before == nullptr ? 0 : before->bytes);
+  };
+  const EntriesImage& before = context.image.entries();
+  const StoreImage& store = context.image.store();
+  for (const auto& [name_space, used] : after.usage) {
+    if (!fits(before.usage.Find(name_space), used,
+              NamespaceLimits(store, name_space, context.limits))) {
+      return false;
+    }
+  }
+  return fits(&before.total, after.total, StoreLimits(store, context.limits)) &&
+         after.usage.size() <= std::max(context.limits.max_entry_namespaces, before.usage.size());
 }
 
 absl::StatusOr<CommandResult<v1::AlterEntryLimitsResponse>> Execute(

@@ -19,6 +19,10 @@ EntryUsage NamespaceLimits(const StoreImage& store, std::string_view name_space,
 absl::Status CheckEntryLimits(const CommandContext& context, std::string_view name_space,
                               const EntryUsage& growth, bool is_lock);
 
+// Returns true unless the change from the context's entries to `after` has grown the store or a
+// namespace beyond a limit.
+bool IsNetGrowthAllowed(const CommandContext& context, const EntriesImage& after);
+
 absl::StatusOr<CommandResult<v1::AlterEntryLimitsResponse>> Execute(
     const CommandContext& context, const v1::AlterEntryLimitsRequest& request);
 inline bool MayGrow(const v1::AlterEntryLimitsRequest& /*request*/,

@@ -16,6 +16,7 @@
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
 #include "server/metadata/commands.h"
+#include "server/metadata/entries/entry_limits.h"
 #include "server/metadata/metadata_delta.h"
 #include "server/metadata/metadata_level.h"
 #include "server/metadata/record_codec.h"
@@ -102,8 +103,13 @@ class TransactionPlan {
     return VisitOperation(
         operation, result, [this](const auto& request, auto& answer) -> absl::Status {
           KVORUM_RETURN_IF_ERROR(ValidateOperation(request));
-          const CommandContext context = MakeContext();
-          KVORUM_ASSIGN_OR_RETURN(auto step, Execute(context, request));
+          CommandContext context = MakeContext();
+          auto executed = Execute(context, request);
+          if (!executed.ok() && NoteExcess(executed.status())) {
+            context.checks_entry_limits = false;
+            executed = Execute(context, request);
+          }
+          KVORUM_ASSIGN_OR_RETURN(auto step, std::move(executed));
           KVORUM_RETURN_IF_ERROR(FirstFault(step.response));
           KVORUM_RETURN_IF_ERROR(
               CheckLevelAllows(step.records, context.image.features().metadata_level()));
@@ -113,6 +119,18 @@ class TransactionPlan {
   }
 
   const v1::OperationResult& last_result() const { return *plan_.response.results().rbegin(); }
+
+  // Returns the error of the first operation that exceeded a limit of entries, unless later ones
+  // have made up for it.
+  absl::Status CheckNetGrowth(const v1::CommitRequest& request) {
+    if (excess_.ok()) {
+      return absl::OkStatus();
+    }
+    CatchUp();
+    return IsNetGrowthAllowed(context_, image_->entries())
+               ? absl::OkStatus()
+               : RefuseTransaction(request, kOperation, excess_index_, excess_);
+  }
 
   CommandResult<v1::CommitResponse> Finish() && {
     KVORUM_MUTANT(TransactionTorn, if (plan_.records.size() > 1) plan_.records.pop_back());
@@ -133,7 +151,19 @@ class TransactionPlan {
                           context_.policy,
                           context_.access,
                           context_.caller,
-                          context_.account};
+                          context_.account,
+                          /*sizes=*/nullptr,
+                          /*checks_entry_limits=*/excess_.ok()};
+  }
+
+  // Returns true if `error` is the first that a limit has caused.
+  bool NoteExcess(const absl::Status& error) {
+    if (!excess_.ok() || GetErrorReason(error) != ErrorReason::LIMIT_EXCEEDED) {
+      return false;
+    }
+    excess_ = error;
+    excess_index_ = plan_.response.results_size() - 1;
+    return true;
   }
 
   Offset next_offset() const {
@@ -174,6 +204,8 @@ class TransactionPlan {
   std::shared_ptr<const MetadataImage> image_;  // null: as the context's
   size_t replayed_ = 0;                         // of the plan's records
   CommandResult<v1::CommitResponse> plan_;
+  absl::Status excess_;
+  int excess_index_ = 0;  // of its operation
 };
 
 }  // namespace
@@ -236,6 +268,7 @@ absl::StatusOr<CommandResult<v1::CommitResponse>> Execute(const CommandContext& 
       return RefuseTransaction(request, kOperation, i, status);
     }
   }
+  KVORUM_RETURN_IF_ERROR(plan.CheckNetGrowth(request));
   CommandResult<v1::CommitResponse> result = std::move(plan).Finish();
   KVORUM_RETURN_IF_ERROR(CheckFitsOneBatch(result.records));
   return result;

@@ -126,6 +126,26 @@ TEST_F(EntryLimitsTest, FullStoreGrantsEachNamespaceItsReserveOfLocks) {
   EXPECT_THAT(world_.Run(PutOf("k", "v", "tenant")), HasReason(ErrorReason::LIMIT_EXCEEDED));
 }
 
+TEST_F(EntryLimitsTest, LimitsApplyToTheNetGrowthOfATransaction) {
+  for (const Limits::Scope scope : {Limits::SCOPE_NAMESPACE, Limits::SCOPE_STORE}) {
+    PutAll({"a", "b"});
+    LimitCount(scope, 1);
+    v1::CommitRequest request;
+    *request.add_operations()->mutable_put_entry() = PutOf("a");
+    *request.add_operations()->mutable_put_entry() = PutOf("c");
+    *request.add_operations()->mutable_put_entry() = PutOf("d");
+    request.add_operations()->mutable_delete_entry()->set_key("a");
+    const absl::Status refusal = world_.Run(request).status();
+    EXPECT_THAT(refusal, HasReason(ErrorReason::LIMIT_EXCEEDED));
+    EXPECT_EQ(GetErrorFacts(refusal)["operation_index"], "1");
+    request.add_operations()->mutable_delete_entry()->set_key("b");
+    EXPECT_TRUE(world_.Run(request).ok());
+    LimitCount(scope, 0);
+    Remove("c");
+    Remove("d");
+  }
+}
+
 TEST_F(EntryLimitsTest, AddingATimeToLiveNeedsDelete) {
   Grant(v1::ACL_OPERATION_WRITE, "/k");
   EXPECT_TRUE(Check(ExpiringPutOf("k", 5)).status.ok()) << "the key is new";
