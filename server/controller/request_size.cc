@@ -76,6 +76,10 @@ absl::Status CheckItems(const v1::PutExpiringEntryRequest& request) {
   return CheckEntry(request.namespace_(), request.key(), request.value());
 }
 
+absl::Status CheckItems(const v1::UpdateEntryRequest& request) {
+  return CheckEntry(request.namespace_(), request.key(), request.value());
+}
+
 absl::Status CheckItems(const v1::DeleteEntriesRequest& request) {
   return IsTooLong(request.range().namespace_(), request.range().prefix())
              ? ValidateEntryPrefix(request.range().namespace_(), request.range().prefix())

@@ -24,6 +24,7 @@ absl::Status CheckItems(const v1::CommitRequest& request);
 absl::Status CheckItems(const v1::PutEntryRequest& request);
 absl::Status CheckItems(const v1::DeleteEntryRequest& request);
 absl::Status CheckItems(const v1::PutExpiringEntryRequest& request);
+absl::Status CheckItems(const v1::UpdateEntryRequest& request);
 absl::Status CheckItems(const v1::DeleteEntriesRequest& request);
 absl::Status CheckItems(const v1::GetEntriesRequest& request);
 absl::Status CheckItems(const v1::GetEntryRequest& request);

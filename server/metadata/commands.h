@@ -17,6 +17,7 @@
 #include "server/metadata/entries/entry_limits.h"
 #include "server/metadata/entries/entry_queries.h"
 #include "server/metadata/entries/entry_ranges.h"
+#include "server/metadata/entries/entry_update.h"
 #include "server/metadata/features/features_commands.h"
 #include "server/metadata/kafka/kafka_commands.h"
 #include "server/metadata/policies/policies_commands.h"
@@ -29,18 +30,20 @@
 namespace kvorum {
 
 // Every request that changes the metadata, as it came off the wire: those with an Execute.
-using CommandRequest = std::variant<
-    v1::PutEntryRequest, v1::DeleteEntryRequest, v1::RegisterBrokerRequest,
-    v1::UnregisterBrokerRequest, v1::CreateTopicsRequest, v1::DeleteTopicsRequest,
-    v1::CreatePartitionsRequest, v1::AlterPartitionRequest, v1::AlterConfigsRequest,
-    v1::AlterClientQuotasRequest, v1::CreateAclsRequest, v1::DeleteAclsRequest,
-    v1::BlockPrincipalRequest, v1::UnblockPrincipalRequest, v1::AlterUserScramCredentialsRequest,
-    v1::UpdateFeaturesRequest, v1::AllocateProducerIdsRequest, v1::DrainBrokerRequest,
-    v1::UndrainBrokerRequest, v1::ElectLeadersRequest, v1::AlterPartitionReassignmentsRequest,
-    v1::CommitRequest, v1::OpenSessionRequest, v1::CloseSessionRequest, v1::EnableKafkaRequest,
-    v1::ResumeKafkaRequest, v1::HandBackRequest, v1::SetPolicyRequest, v1::DeletePolicyRequest,
-    v1::AlterBalanceRequest, v1::AssignReplicasToDirsRequest, v1::ClaimPartitionsRequest,
-    v1::PutExpiringEntryRequest, v1::DeleteEntriesRequest, v1::AlterEntryLimitsRequest>;
+using CommandRequest =
+    std::variant<v1::PutEntryRequest, v1::DeleteEntryRequest, v1::RegisterBrokerRequest,
+                 v1::UnregisterBrokerRequest, v1::CreateTopicsRequest, v1::DeleteTopicsRequest,
+                 v1::CreatePartitionsRequest, v1::AlterPartitionRequest, v1::AlterConfigsRequest,
+                 v1::AlterClientQuotasRequest, v1::CreateAclsRequest, v1::DeleteAclsRequest,
+                 v1::BlockPrincipalRequest, v1::UnblockPrincipalRequest,
+                 v1::AlterUserScramCredentialsRequest, v1::UpdateFeaturesRequest,
+                 v1::AllocateProducerIdsRequest, v1::DrainBrokerRequest, v1::UndrainBrokerRequest,
+                 v1::ElectLeadersRequest, v1::AlterPartitionReassignmentsRequest, v1::CommitRequest,
+                 v1::OpenSessionRequest, v1::CloseSessionRequest, v1::EnableKafkaRequest,
+                 v1::ResumeKafkaRequest, v1::HandBackRequest, v1::SetPolicyRequest,
+                 v1::DeletePolicyRequest, v1::AlterBalanceRequest, v1::AssignReplicasToDirsRequest,
+                 v1::ClaimPartitionsRequest, v1::PutExpiringEntryRequest, v1::DeleteEntriesRequest,
+                 v1::AlterEntryLimitsRequest, v1::UpdateEntryRequest>;
 
 // Every request that reads it: those with a Query.
 using QueryRequest =
@@ -110,6 +113,8 @@ absl::Status VisitOperation(const v1::Operation& operation, v1::OperationResult&
       return visitor(operation.put_expiring_entry(), *result.mutable_put_expiring_entry());
     case v1::Operation::kDeleteEntries:
       return visitor(operation.delete_entries(), *result.mutable_delete_entries());
+    case v1::Operation::kUpdateEntry:
+      return visitor(operation.update_entry(), *result.mutable_update_entry());
     case v1::Operation::OPERATION_NOT_SET:
       break;
   }

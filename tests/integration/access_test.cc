@@ -71,6 +71,7 @@ const std::map<std::string, Row> kAccessTable = {
     {"EntryService/ListNamespaces", {"", kEverybody}},
     {"EntryService/Put", {"key: 'k'", kAdmin}},
     {"EntryService/PutExpiring", {"key: 'k' ttl { seconds: 60 }", kAdmin}},
+    {"EntryService/Update", {"key: 'k' keep_owner: true", kAdmin}},
     {"FeatureService/DescribeFeatures", {"", kEverybody}},
     {"FeatureService/UpdateFeatures", {"", kAdmin}},
     {"KafkaService/AssignReplicasToDirs", {"broker_id: 1", kBrokerOne}},

@@ -142,6 +142,7 @@ const std::vector<std::string>& CommandMethods() {
                                     "kvorum.v1.EntryService/Put",
                                     "kvorum.v1.EntryService/Delete",
                                     "kvorum.v1.EntryService/PutExpiring",
+                                    "kvorum.v1.EntryService/Update",
                                     "kvorum.v1.EntryService/DeleteMany",
                                     "kvorum.v1.EntryService/AlterLimits",
                                     "kvorum.v1.ConfigService/AlterConfigs",

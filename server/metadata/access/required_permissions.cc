@@ -170,13 +170,27 @@ void AppendPermissions(const v1::DeleteEntryRequest& request, RequiredPermission
   needs.AddName(EntryResourceName(request.namespace_(), request.key()));
 }
 
+namespace {
+
+void AddEntryWrite(const std::string& name, bool sets_ttl, RequiredPermissions& needs) {
+  needs.AddName(name);
+  if (sets_ttl) {
+    needs.Add({.level = v1::AccessRule::ON_RESOURCE,
+               .operation = v1::ACL_OPERATION_DELETE,
+               .type = v1::ACL_RESOURCE_TYPE_ENTRY,
+               .name = name,
+               .only_if_permanent = true});
+  }
+}
+
+}  // namespace
+
 void AppendPermissions(const v1::PutExpiringEntryRequest& request, RequiredPermissions& needs) {
-  needs.AddName(EntryResourceName(request.namespace_(), request.key()));
-  needs.Add({.level = v1::AccessRule::ON_RESOURCE,
-             .operation = v1::ACL_OPERATION_DELETE,
-             .type = v1::ACL_RESOURCE_TYPE_ENTRY,
-             .name = EntryResourceName(request.namespace_(), request.key()),
-             .only_if_permanent = true});
+  AddEntryWrite(EntryResourceName(request.namespace_(), request.key()), /*sets_ttl=*/true, needs);
+}
+
+void AppendPermissions(const v1::UpdateEntryRequest& request, RequiredPermissions& needs) {
+  AddEntryWrite(EntryResourceName(request.namespace_(), request.key()), request.has_ttl(), needs);
 }
 
 void AppendPermissions(const v1::DeleteEntriesRequest& request, RequiredPermissions& needs) {

@@ -110,6 +110,7 @@ class RequiredPermissions {
 void AppendPermissions(const v1::PutEntryRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::DeleteEntryRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::PutExpiringEntryRequest& request, RequiredPermissions& needs);
+void AppendPermissions(const v1::UpdateEntryRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::DeleteEntriesRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::GetEntriesRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::GetEntryRequest& request, RequiredPermissions& needs);

@@ -191,12 +191,13 @@ absl::Status ValidateEntry(std::string_view name_space, std::string_view key,
 
 namespace {
 
+// `current` is the entry that the put replaces, or null.
 absl::StatusOr<v1::EntryRecord> PlanValue(const CommandContext& context,
                                           const v1::PutEntryRequest& request,
-                                          const std::string& value, bool is_new_lock) {
+                                          const std::string& value, const StoredEntry* current,
+                                          bool is_new_lock) {
   // A version of 0 means "absent"; offset 0 is the first leader's control record.
   KVORUM_CHECK(context.next_offset > Offset{0}, "next offset {}", context.next_offset);
-  const StoredEntry* current = context.image.entries().Find(request.key(), request.namespace_());
   const bool is_lock = is_new_lock || (current != nullptr && current->lock_number() != 0);
   const bool is_store_level = context.image.features().metadata_level() >= kStoreLevel;
   KVORUM_RETURN_IF_ERROR(
@@ -241,7 +242,8 @@ absl::StatusOr<v1::EntryRecord> PlanValue(const CommandContext& context,
 
 absl::StatusOr<v1::EntryRecord> PlanEntry(const CommandContext& context,
                                           const v1::PutEntryRequest& request, bool is_new_lock) {
-  return PlanValue(context, request, request.value(), is_new_lock);
+  return PlanValue(context, request, request.value(),
+                   context.image.entries().Find(request.key(), request.namespace_()), is_new_lock);
 }
 
 absl::StatusOr<CommandResult<v1::PutEntryResponse>> Execute(const CommandContext& context,
@@ -252,11 +254,15 @@ absl::StatusOr<CommandResult<v1::PutEntryResponse>> Execute(const CommandContext
 absl::StatusOr<CommandResult<v1::PutEntryResponse>> ExecutePut(const CommandContext& context,
                                                                const v1::PutEntryRequest& request,
                                                                const std::string& value) {
+  const StoredEntry* current = context.image.entries().Find(request.key(), request.namespace_());
   KVORUM_ASSIGN_OR_RETURN(v1::EntryRecord record,
-                          PlanValue(context, request, value, /*is_new_lock=*/false));
+                          PlanValue(context, request, value, current, /*is_new_lock=*/false));
   KVORUM_RETURN_IF_ERROR(KeepLock(context.image, record));
   CommandResult<v1::PutEntryResponse> result;
   result.response.set_version(record.version());
+  result.response.set_made_permanent(
+      current != nullptr && !record.has_owner() && record.session_id().empty() &&
+      (current->has_owner() || !current->session_id().empty() || current->expires_at() != 0));
   if (context.image.features().metadata_level() >= kStoreLevel) {
     *result.response.mutable_stats() = StatsOf(record);
   }

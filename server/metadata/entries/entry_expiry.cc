@@ -17,37 +17,27 @@ namespace {
 
 constexpr std::chrono::seconds kMaxEntryTtl = std::chrono::hours(24 * 3'653);
 
-// Returns a put without a value, which would be expensive to copy.
-v1::PutEntryRequest TargetOf(const v1::PutExpiringEntryRequest& request) {
-  v1::PutEntryRequest put;
-  put.set_namespace_(request.namespace_());
-  put.set_key(request.key());
-  if (request.has_expected_version()) {
-    put.set_expected_version(request.expected_version());
-  }
-  return put;
-}
-
 }  // namespace
 
-absl::StatusOr<CommandResult<v1::PutExpiringEntryResponse>> Execute(
-    const CommandContext& context, const v1::PutExpiringEntryRequest& request) {
-  KVORUM_ASSIGN_OR_RETURN(
-      const Duration ttl,
-      ParseDurationField("ttl", request.ttl(), std::chrono::seconds(0), kMaxEntryTtl));
-  if (request.ttl().seconds() == 0 && request.ttl().nanos() == 0) {
+absl::StatusOr<int64_t> ExpiryAfter(const google::protobuf::Duration& given,
+                                    const StoreImage& store) {
+  KVORUM_ASSIGN_OR_RETURN(const Duration ttl,
+                          ParseDurationField("ttl", given, std::chrono::seconds(0), kMaxEntryTtl));
+  if (given.seconds() == 0 && given.nanos() == 0) {
     return InvalidRequest("ttl is missing or 0; give a positive time, or use Put");
   }
-  KVORUM_ASSIGN_OR_RETURN(auto put, ExecutePut(context, TargetOf(request), request.value()));
   // The clock's next step can come at once, so it does not count towards the time to live.
   int64_t steps = std::max<int64_t>(std::chrono::ceil<std::chrono::seconds>(ttl).count(), 1) + 1;
   KVORUM_MUTANT(ExpiryOneStepEarly, --steps);
-  put.records.front().mutable_entry()->set_expires_at(context.image.store().clock + steps);
-  CommandResult<v1::PutExpiringEntryResponse> result;
-  result.records = std::move(put.records);
-  result.response.set_version(put.response.version());
-  *result.response.mutable_stats() = put.response.stats();
-  return result;
+  return store.clock + steps;
+}
+
+absl::StatusOr<CommandResult<v1::PutExpiringEntryResponse>> Execute(
+    const CommandContext& context, const v1::PutExpiringEntryRequest& request) {
+  KVORUM_ASSIGN_OR_RETURN(const int64_t expires_at,
+                          ExpiryAfter(request.ttl(), context.image.store()));
+  return WithExpiry<v1::PutExpiringEntryResponse>(
+      ExecutePut(context, TargetOf(request), request.value()), expires_at);
 }
 
 int64_t RemainingSeconds(const StoredEntry& entry, const StoreImage& store) {
