@@ -447,14 +447,16 @@ func (x *Endpoint) GetSecurityProtocol() int32 {
 
 // Identifies the answering controller and its state. Part of every response to a client.
 type ResponseHeader struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	ClusterId     string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	NodeId        int32                  `protobuf:"varint,2,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`       // the answering controller
-	LeaderId      int32                  `protobuf:"varint,3,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"` // the leader it knows; -1: none
-	LeaderEpoch   int32                  `protobuf:"varint,4,opt,name=leader_epoch,json=leaderEpoch,proto3" json:"leader_epoch,omitempty"`
-	Committed     *Position              `protobuf:"bytes,5,opt,name=committed,proto3" json:"committed,omitempty"`     // the committed end known to the answering node
-	Applied       *Position              `protobuf:"bytes,6,opt,name=applied,proto3" json:"applied,omitempty"`         // the end that it has applied; reads reflect this
-	Propagation   *Propagation           `protobuf:"bytes,7,opt,name=propagation,proto3" json:"propagation,omitempty"` // set when the request waited for brokers
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	ClusterId   string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	NodeId      int32                  `protobuf:"varint,2,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`       // the answering controller
+	LeaderId    int32                  `protobuf:"varint,3,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"` // the leader it knows; -1: none
+	LeaderEpoch int32                  `protobuf:"varint,4,opt,name=leader_epoch,json=leaderEpoch,proto3" json:"leader_epoch,omitempty"`
+	Committed   *Position              `protobuf:"bytes,5,opt,name=committed,proto3" json:"committed,omitempty"` // the committed end known to the answering node
+	// The state that the response reflects. For a write, that is the end of its own commit, so a
+	// stream from here has every later change. Controllers of 0.5 and earlier give a later position.
+	Applied       *Position    `protobuf:"bytes,6,opt,name=applied,proto3" json:"applied,omitempty"`
+	Propagation   *Propagation `protobuf:"bytes,7,opt,name=propagation,proto3" json:"propagation,omitempty"` // set when the request waited for brokers
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -628,8 +630,10 @@ type WriteOptions struct {
 	WaitBrokerIds []int32 `protobuf:"varint,8,rep,packed,name=wait_broker_ids,json=waitBrokerIds,proto3" json:"wait_broker_ids,omitempty"` // 1 to 1,000; with WAIT_APPLIED_BY only
 	// On a retry, the time since the client sent the first attempt that may have been executed. If
 	// `request_id` is unknown and may have been forgotten in that time, the request is not executed
-	// and fails with OUTCOME_UNKNOWN. A controller that predates this field treats it as part of the
-	// body, so resend the retry without it after REQUEST_ID_REUSED.
+	// and fails with OUTCOME_UNKNOWN. The field also makes the controller keep an error or an empty
+	// result, so that an earlier attempt that arrives late is not executed.
+	// A controller that predates this field treats it as part of the body, so resend the retry without
+	// it after REQUEST_ID_REUSED.
 	FirstAttemptAgeMs *int64 `protobuf:"varint,9,opt,name=first_attempt_age_ms,json=firstAttemptAgeMs,proto3,oneof" json:"first_attempt_age_ms,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache

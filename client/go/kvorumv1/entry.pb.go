@@ -92,7 +92,7 @@ func (x *EntryStats) GetModifiedMs() int64 {
 }
 
 // The keys of one namespace that begin with `prefix` and lie within the bounds. Keys are ordered by
-// their UTF-8 bytes.
+// their UTF-8 bytes. A bound is a whole key, so it includes the prefix.
 type KeyRange struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
@@ -444,10 +444,12 @@ func (x *PutEntryRequest) GetSessionId() string {
 }
 
 type PutEntryResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Header        *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
-	Version       int64                  `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
-	Stats         *EntryStats            `protobuf:"bytes,3,opt,name=stats,proto3" json:"stats,omitempty"` // absent below metadata.version 10
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Header  *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	Version int64                  `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
+	Stats   *EntryStats            `protobuf:"bytes,3,opt,name=stats,proto3" json:"stats,omitempty"` // absent below metadata.version 10
+	// The entry had an owner or a time to live, and has neither now. Update can keep them.
+	MadePermanent bool `protobuf:"varint,4,opt,name=made_permanent,json=madePermanent,proto3" json:"made_permanent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -501,6 +503,13 @@ func (x *PutEntryResponse) GetStats() *EntryStats {
 		return x.Stats
 	}
 	return nil
+}
+
+func (x *PutEntryResponse) GetMadePermanent() bool {
+	if x != nil {
+		return x.MadePermanent
+	}
+	return false
 }
 
 type PutExpiringEntryRequest struct {
@@ -659,6 +668,175 @@ func (x *PutExpiringEntryResponse) GetStats() *EntryStats {
 	return nil
 }
 
+type UpdateEntryRequest struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// As in PutExpiringEntryRequest. Without `ttl` and `keep_owner`, the entry becomes permanent.
+	Namespace       string               `protobuf:"bytes,2,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Key             string               `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	Value           []byte               `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`
+	ExpectedVersion *int64               `protobuf:"varint,5,opt,name=expected_version,json=expectedVersion,proto3,oneof" json:"expected_version,omitempty"`
+	Ttl             *durationpb.Duration `protobuf:"bytes,6,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	Options         *WriteOptions        `protobuf:"bytes,7,opt,name=options,proto3" json:"options,omitempty"`
+	KeepOwner       bool                 `protobuf:"varint,8,opt,name=keep_owner,json=keepOwner,proto3" json:"keep_owner,omitempty"` // keep its session, broker or remaining time to live; leave `ttl` unset
+	KeepValue       bool                 `protobuf:"varint,9,opt,name=keep_value,json=keepValue,proto3" json:"keep_value,omitempty"` // leave `value` empty
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *UpdateEntryRequest) Reset() {
+	*x = UpdateEntryRequest{}
+	mi := &file_kvorum_v1_entry_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdateEntryRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdateEntryRequest) ProtoMessage() {}
+
+func (x *UpdateEntryRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_entry_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdateEntryRequest.ProtoReflect.Descriptor instead.
+func (*UpdateEntryRequest) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *UpdateEntryRequest) GetClusterId() string {
+	if x != nil {
+		return x.ClusterId
+	}
+	return ""
+}
+
+func (x *UpdateEntryRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *UpdateEntryRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *UpdateEntryRequest) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *UpdateEntryRequest) GetExpectedVersion() int64 {
+	if x != nil && x.ExpectedVersion != nil {
+		return *x.ExpectedVersion
+	}
+	return 0
+}
+
+func (x *UpdateEntryRequest) GetTtl() *durationpb.Duration {
+	if x != nil {
+		return x.Ttl
+	}
+	return nil
+}
+
+func (x *UpdateEntryRequest) GetOptions() *WriteOptions {
+	if x != nil {
+		return x.Options
+	}
+	return nil
+}
+
+func (x *UpdateEntryRequest) GetKeepOwner() bool {
+	if x != nil {
+		return x.KeepOwner
+	}
+	return false
+}
+
+func (x *UpdateEntryRequest) GetKeepValue() bool {
+	if x != nil {
+		return x.KeepValue
+	}
+	return false
+}
+
+type UpdateEntryResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Header        *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	Version       int64                  `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
+	Stats         *EntryStats            `protobuf:"bytes,3,opt,name=stats,proto3" json:"stats,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdateEntryResponse) Reset() {
+	*x = UpdateEntryResponse{}
+	mi := &file_kvorum_v1_entry_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdateEntryResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdateEntryResponse) ProtoMessage() {}
+
+func (x *UpdateEntryResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_entry_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdateEntryResponse.ProtoReflect.Descriptor instead.
+func (*UpdateEntryResponse) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *UpdateEntryResponse) GetHeader() *ResponseHeader {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *UpdateEntryResponse) GetVersion() int64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *UpdateEntryResponse) GetStats() *EntryStats {
+	if x != nil {
+		return x.Stats
+	}
+	return nil
+}
+
 type GetEntryRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId     string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
@@ -671,7 +849,7 @@ type GetEntryRequest struct {
 
 func (x *GetEntryRequest) Reset() {
 	*x = GetEntryRequest{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[8]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -683,7 +861,7 @@ func (x *GetEntryRequest) String() string {
 func (*GetEntryRequest) ProtoMessage() {}
 
 func (x *GetEntryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[8]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -696,7 +874,7 @@ func (x *GetEntryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEntryRequest.ProtoReflect.Descriptor instead.
 func (*GetEntryRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{8}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *GetEntryRequest) GetClusterId() string {
@@ -737,7 +915,7 @@ type GetEntryResponse struct {
 
 func (x *GetEntryResponse) Reset() {
 	*x = GetEntryResponse{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[9]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -749,7 +927,7 @@ func (x *GetEntryResponse) String() string {
 func (*GetEntryResponse) ProtoMessage() {}
 
 func (x *GetEntryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[9]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -762,7 +940,7 @@ func (x *GetEntryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEntryResponse.ProtoReflect.Descriptor instead.
 func (*GetEntryResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{9}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *GetEntryResponse) GetHeader() *ResponseHeader {
@@ -789,7 +967,7 @@ type EntryKey struct {
 
 func (x *EntryKey) Reset() {
 	*x = EntryKey{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[10]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -801,7 +979,7 @@ func (x *EntryKey) String() string {
 func (*EntryKey) ProtoMessage() {}
 
 func (x *EntryKey) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[10]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -814,7 +992,7 @@ func (x *EntryKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntryKey.ProtoReflect.Descriptor instead.
 func (*EntryKey) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{10}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *EntryKey) GetNamespace() string {
@@ -842,7 +1020,7 @@ type GetEntriesRequest struct {
 
 func (x *GetEntriesRequest) Reset() {
 	*x = GetEntriesRequest{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[11]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -854,7 +1032,7 @@ func (x *GetEntriesRequest) String() string {
 func (*GetEntriesRequest) ProtoMessage() {}
 
 func (x *GetEntriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[11]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -867,7 +1045,7 @@ func (x *GetEntriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEntriesRequest.ProtoReflect.Descriptor instead.
 func (*GetEntriesRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{11}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *GetEntriesRequest) GetClusterId() string {
@@ -903,7 +1081,7 @@ type GetEntriesResponse struct {
 
 func (x *GetEntriesResponse) Reset() {
 	*x = GetEntriesResponse{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[12]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -915,7 +1093,7 @@ func (x *GetEntriesResponse) String() string {
 func (*GetEntriesResponse) ProtoMessage() {}
 
 func (x *GetEntriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[12]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -928,7 +1106,7 @@ func (x *GetEntriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEntriesResponse.ProtoReflect.Descriptor instead.
 func (*GetEntriesResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{12}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *GetEntriesResponse) GetHeader() *ResponseHeader {
@@ -965,7 +1143,7 @@ type DeleteEntryRequest struct {
 
 func (x *DeleteEntryRequest) Reset() {
 	*x = DeleteEntryRequest{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[13]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -977,7 +1155,7 @@ func (x *DeleteEntryRequest) String() string {
 func (*DeleteEntryRequest) ProtoMessage() {}
 
 func (x *DeleteEntryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[13]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -990,7 +1168,7 @@ func (x *DeleteEntryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteEntryRequest.ProtoReflect.Descriptor instead.
 func (*DeleteEntryRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{13}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *DeleteEntryRequest) GetClusterId() string {
@@ -1037,7 +1215,7 @@ type DeleteEntryResponse struct {
 
 func (x *DeleteEntryResponse) Reset() {
 	*x = DeleteEntryResponse{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[14]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1049,7 +1227,7 @@ func (x *DeleteEntryResponse) String() string {
 func (*DeleteEntryResponse) ProtoMessage() {}
 
 func (x *DeleteEntryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[14]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1062,7 +1240,7 @@ func (x *DeleteEntryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteEntryResponse.ProtoReflect.Descriptor instead.
 func (*DeleteEntryResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{14}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DeleteEntryResponse) GetHeader() *ResponseHeader {
@@ -1087,7 +1265,7 @@ type DeleteEntriesRequest struct {
 
 func (x *DeleteEntriesRequest) Reset() {
 	*x = DeleteEntriesRequest{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[15]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1099,7 +1277,7 @@ func (x *DeleteEntriesRequest) String() string {
 func (*DeleteEntriesRequest) ProtoMessage() {}
 
 func (x *DeleteEntriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[15]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1112,7 +1290,7 @@ func (x *DeleteEntriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteEntriesRequest.ProtoReflect.Descriptor instead.
 func (*DeleteEntriesRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{15}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *DeleteEntriesRequest) GetClusterId() string {
@@ -1154,7 +1332,7 @@ type DeleteEntriesResponse struct {
 
 func (x *DeleteEntriesResponse) Reset() {
 	*x = DeleteEntriesResponse{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[16]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1166,7 +1344,7 @@ func (x *DeleteEntriesResponse) String() string {
 func (*DeleteEntriesResponse) ProtoMessage() {}
 
 func (x *DeleteEntriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[16]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1179,7 +1357,7 @@ func (x *DeleteEntriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteEntriesResponse.ProtoReflect.Descriptor instead.
 func (*DeleteEntriesResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{16}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DeleteEntriesResponse) GetHeader() *ResponseHeader {
@@ -1225,7 +1403,7 @@ type ListSelection struct {
 
 func (x *ListSelection) Reset() {
 	*x = ListSelection{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[17]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1237,7 +1415,7 @@ func (x *ListSelection) String() string {
 func (*ListSelection) ProtoMessage() {}
 
 func (x *ListSelection) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[17]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1250,7 +1428,7 @@ func (x *ListSelection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSelection.ProtoReflect.Descriptor instead.
 func (*ListSelection) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{17}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListSelection) GetStart() string {
@@ -1317,7 +1495,7 @@ type ListEntriesRequest struct {
 
 func (x *ListEntriesRequest) Reset() {
 	*x = ListEntriesRequest{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[18]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1329,7 +1507,7 @@ func (x *ListEntriesRequest) String() string {
 func (*ListEntriesRequest) ProtoMessage() {}
 
 func (x *ListEntriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[18]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1342,7 +1520,7 @@ func (x *ListEntriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEntriesRequest.ProtoReflect.Descriptor instead.
 func (*ListEntriesRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{18}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ListEntriesRequest) GetClusterId() string {
@@ -1416,7 +1594,7 @@ type ListEntriesResponse struct {
 
 func (x *ListEntriesResponse) Reset() {
 	*x = ListEntriesResponse{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[19]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1428,7 +1606,7 @@ func (x *ListEntriesResponse) String() string {
 func (*ListEntriesResponse) ProtoMessage() {}
 
 func (x *ListEntriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[19]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1441,7 +1619,7 @@ func (x *ListEntriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEntriesResponse.ProtoReflect.Descriptor instead.
 func (*ListEntriesResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{19}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ListEntriesResponse) GetHeader() *ResponseHeader {
@@ -1511,7 +1689,7 @@ type ListEntryNamespacesRequest struct {
 
 func (x *ListEntryNamespacesRequest) Reset() {
 	*x = ListEntryNamespacesRequest{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[20]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1523,7 +1701,7 @@ func (x *ListEntryNamespacesRequest) String() string {
 func (*ListEntryNamespacesRequest) ProtoMessage() {}
 
 func (x *ListEntryNamespacesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[20]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1536,7 +1714,7 @@ func (x *ListEntryNamespacesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEntryNamespacesRequest.ProtoReflect.Descriptor instead.
 func (*ListEntryNamespacesRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{20}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ListEntryNamespacesRequest) GetClusterId() string {
@@ -1574,7 +1752,7 @@ type ListEntryNamespacesResponse struct {
 
 func (x *ListEntryNamespacesResponse) Reset() {
 	*x = ListEntryNamespacesResponse{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[21]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1586,7 +1764,7 @@ func (x *ListEntryNamespacesResponse) String() string {
 func (*ListEntryNamespacesResponse) ProtoMessage() {}
 
 func (x *ListEntryNamespacesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[21]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1599,7 +1777,7 @@ func (x *ListEntryNamespacesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEntryNamespacesResponse.ProtoReflect.Descriptor instead.
 func (*ListEntryNamespacesResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{21}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ListEntryNamespacesResponse) GetHeader() *ResponseHeader {
@@ -1652,7 +1830,7 @@ type AlterEntryLimitsRequest struct {
 
 func (x *AlterEntryLimitsRequest) Reset() {
 	*x = AlterEntryLimitsRequest{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[22]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1664,7 +1842,7 @@ func (x *AlterEntryLimitsRequest) String() string {
 func (*AlterEntryLimitsRequest) ProtoMessage() {}
 
 func (x *AlterEntryLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[22]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1677,7 +1855,7 @@ func (x *AlterEntryLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterEntryLimitsRequest.ProtoReflect.Descriptor instead.
 func (*AlterEntryLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{22}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *AlterEntryLimitsRequest) GetClusterId() string {
@@ -1733,7 +1911,7 @@ type AlterEntryLimitsResponse struct {
 
 func (x *AlterEntryLimitsResponse) Reset() {
 	*x = AlterEntryLimitsResponse{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[23]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1745,7 +1923,7 @@ func (x *AlterEntryLimitsResponse) String() string {
 func (*AlterEntryLimitsResponse) ProtoMessage() {}
 
 func (x *AlterEntryLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[23]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1758,7 +1936,7 @@ func (x *AlterEntryLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterEntryLimitsResponse.ProtoReflect.Descriptor instead.
 func (*AlterEntryLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{23}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *AlterEntryLimitsResponse) GetHeader() *ResponseHeader {
@@ -1792,7 +1970,7 @@ type GetEntriesResponse_Result struct {
 
 func (x *GetEntriesResponse_Result) Reset() {
 	*x = GetEntriesResponse_Result{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[24]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1804,7 +1982,7 @@ func (x *GetEntriesResponse_Result) String() string {
 func (*GetEntriesResponse_Result) ProtoMessage() {}
 
 func (x *GetEntriesResponse_Result) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[24]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1817,7 +1995,7 @@ func (x *GetEntriesResponse_Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetEntriesResponse_Result.ProtoReflect.Descriptor instead.
 func (*GetEntriesResponse_Result) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{12, 0}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{14, 0}
 }
 
 func (x *GetEntriesResponse_Result) GetStatus() *ItemStatus {
@@ -1847,7 +2025,7 @@ type ListEntryNamespacesResponse_Namespace struct {
 
 func (x *ListEntryNamespacesResponse_Namespace) Reset() {
 	*x = ListEntryNamespacesResponse_Namespace{}
-	mi := &file_kvorum_v1_entry_proto_msgTypes[25]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1859,7 +2037,7 @@ func (x *ListEntryNamespacesResponse_Namespace) String() string {
 func (*ListEntryNamespacesResponse_Namespace) ProtoMessage() {}
 
 func (x *ListEntryNamespacesResponse_Namespace) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_entry_proto_msgTypes[25]
+	mi := &file_kvorum_v1_entry_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1872,7 +2050,7 @@ func (x *ListEntryNamespacesResponse_Namespace) ProtoReflect() protoreflect.Mess
 
 // Deprecated: Use ListEntryNamespacesResponse_Namespace.ProtoReflect.Descriptor instead.
 func (*ListEntryNamespacesResponse_Namespace) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{21, 0}
+	return file_kvorum_v1_entry_proto_rawDescGZIP(), []int{23, 0}
 }
 
 func (x *ListEntryNamespacesResponse_Namespace) GetName() string {
@@ -1958,11 +2136,12 @@ const file_kvorum_v1_entry_proto_rawDesc = "" +
 	"\x05owner\x18\a \x01(\v2\x15.kvorum.v1.EntryOwnerR\x05owner\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\b \x01(\tR\tsessionIdB\x13\n" +
-	"\x11_expected_version\"\x8c\x01\n" +
+	"\x11_expected_version\"\xb3\x01\n" +
 	"\x10PutEntryResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x03R\aversion\x12+\n" +
-	"\x05stats\x18\x03 \x01(\v2\x15.kvorum.v1.EntryStatsR\x05stats\"\xa3\x02\n" +
+	"\x05stats\x18\x03 \x01(\v2\x15.kvorum.v1.EntryStatsR\x05stats\x12%\n" +
+	"\x0emade_permanent\x18\x04 \x01(\bR\rmadePermanent\"\xa3\x02\n" +
 	"\x17PutExpiringEntryRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x1c\n" +
@@ -1974,6 +2153,24 @@ const file_kvorum_v1_entry_proto_rawDesc = "" +
 	"\aoptions\x18\a \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptionsB\x13\n" +
 	"\x11_expected_version\"\x94\x01\n" +
 	"\x18PutExpiringEntryResponse\x121\n" +
+	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\x03R\aversion\x12+\n" +
+	"\x05stats\x18\x03 \x01(\v2\x15.kvorum.v1.EntryStatsR\x05stats\"\xdc\x02\n" +
+	"\x12UpdateEntryRequest\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x1c\n" +
+	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x10\n" +
+	"\x03key\x18\x03 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x04 \x01(\fR\x05value\x12.\n" +
+	"\x10expected_version\x18\x05 \x01(\x03H\x00R\x0fexpectedVersion\x88\x01\x01\x12+\n" +
+	"\x03ttl\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x03ttl\x121\n" +
+	"\aoptions\x18\a \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\x12\x1d\n" +
+	"\n" +
+	"keep_owner\x18\b \x01(\bR\tkeepOwner\x12\x1d\n" +
+	"\n" +
+	"keep_value\x18\t \x01(\bR\tkeepValueB\x13\n" +
+	"\x11_expected_version\"\x8f\x01\n" +
+	"\x13UpdateEntryResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x03R\aversion\x12+\n" +
 	"\x05stats\x18\x03 \x01(\v2\x15.kvorum.v1.EntryStatsR\x05stats\"\x92\x01\n" +
@@ -2083,7 +2280,7 @@ const file_kvorum_v1_entry_proto_rawDesc = "" +
 	"\x18AlterEntryLimitsResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12&\n" +
 	"\x0fmax_entry_count\x18\x02 \x01(\x03R\rmaxEntryCount\x12$\n" +
-	"\x0emax_size_bytes\x18\x03 \x01(\x03R\fmaxSizeBytes2\xb2\x06\n" +
+	"\x0emax_size_bytes\x18\x03 \x01(\x03R\fmaxSizeBytes2\x87\a\n" +
 	"\fEntryService\x12J\n" +
 	"\x03Put\x12\x1a.kvorum.v1.PutEntryRequest\x1a\x1b.kvorum.v1.PutEntryResponse\"\n" +
 	"\xda\xe2\x18\x06\b\x03\x10\x04\x18d\x12J\n" +
@@ -2098,6 +2295,8 @@ const file_kvorum_v1_entry_proto_rawDesc = "" +
 	"\aGetMany\x12\x1c.kvorum.v1.GetEntriesRequest\x1a\x1d.kvorum.v1.GetEntriesResponse\"\n" +
 	"\xda\xe2\x18\x06\b\x03\x10\x03\x18d\x12b\n" +
 	"\vPutExpiring\x12\".kvorum.v1.PutExpiringEntryRequest\x1a#.kvorum.v1.PutExpiringEntryResponse\"\n" +
+	"\xda\xe2\x18\x06\b\x03\x10\x04\x18d\x12S\n" +
+	"\x06Update\x12\x1d.kvorum.v1.UpdateEntryRequest\x1a\x1e.kvorum.v1.UpdateEntryResponse\"\n" +
 	"\xda\xe2\x18\x06\b\x03\x10\x04\x18d\x12[\n" +
 	"\n" +
 	"DeleteMany\x12\x1f.kvorum.v1.DeleteEntriesRequest\x1a .kvorum.v1.DeleteEntriesResponse\"\n" +
@@ -2117,7 +2316,7 @@ func file_kvorum_v1_entry_proto_rawDescGZIP() []byte {
 	return file_kvorum_v1_entry_proto_rawDescData
 }
 
-var file_kvorum_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_kvorum_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_kvorum_v1_entry_proto_goTypes = []any{
 	(*EntryStats)(nil),                            // 0: kvorum.v1.EntryStats
 	(*KeyRange)(nil),                              // 1: kvorum.v1.KeyRange
@@ -2127,107 +2326,115 @@ var file_kvorum_v1_entry_proto_goTypes = []any{
 	(*PutEntryResponse)(nil),                      // 5: kvorum.v1.PutEntryResponse
 	(*PutExpiringEntryRequest)(nil),               // 6: kvorum.v1.PutExpiringEntryRequest
 	(*PutExpiringEntryResponse)(nil),              // 7: kvorum.v1.PutExpiringEntryResponse
-	(*GetEntryRequest)(nil),                       // 8: kvorum.v1.GetEntryRequest
-	(*GetEntryResponse)(nil),                      // 9: kvorum.v1.GetEntryResponse
-	(*EntryKey)(nil),                              // 10: kvorum.v1.EntryKey
-	(*GetEntriesRequest)(nil),                     // 11: kvorum.v1.GetEntriesRequest
-	(*GetEntriesResponse)(nil),                    // 12: kvorum.v1.GetEntriesResponse
-	(*DeleteEntryRequest)(nil),                    // 13: kvorum.v1.DeleteEntryRequest
-	(*DeleteEntryResponse)(nil),                   // 14: kvorum.v1.DeleteEntryResponse
-	(*DeleteEntriesRequest)(nil),                  // 15: kvorum.v1.DeleteEntriesRequest
-	(*DeleteEntriesResponse)(nil),                 // 16: kvorum.v1.DeleteEntriesResponse
-	(*ListSelection)(nil),                         // 17: kvorum.v1.ListSelection
-	(*ListEntriesRequest)(nil),                    // 18: kvorum.v1.ListEntriesRequest
-	(*ListEntriesResponse)(nil),                   // 19: kvorum.v1.ListEntriesResponse
-	(*ListEntryNamespacesRequest)(nil),            // 20: kvorum.v1.ListEntryNamespacesRequest
-	(*ListEntryNamespacesResponse)(nil),           // 21: kvorum.v1.ListEntryNamespacesResponse
-	(*AlterEntryLimitsRequest)(nil),               // 22: kvorum.v1.AlterEntryLimitsRequest
-	(*AlterEntryLimitsResponse)(nil),              // 23: kvorum.v1.AlterEntryLimitsResponse
-	(*GetEntriesResponse_Result)(nil),             // 24: kvorum.v1.GetEntriesResponse.Result
-	(*ListEntryNamespacesResponse_Namespace)(nil), // 25: kvorum.v1.ListEntryNamespacesResponse.Namespace
-	(*Position)(nil),                              // 26: kvorum.v1.Position
-	(*EntryOwner)(nil),                            // 27: kvorum.v1.EntryOwner
-	(*durationpb.Duration)(nil),                   // 28: google.protobuf.Duration
-	(*WriteOptions)(nil),                          // 29: kvorum.v1.WriteOptions
-	(*ResponseHeader)(nil),                        // 30: kvorum.v1.ResponseHeader
-	(*ReadOptions)(nil),                           // 31: kvorum.v1.ReadOptions
-	(*PageRequest)(nil),                           // 32: kvorum.v1.PageRequest
-	(*PageResponse)(nil),                          // 33: kvorum.v1.PageResponse
-	(*EntryLimitsRecord)(nil),                     // 34: kvorum.v1.EntryLimitsRecord
-	(EntryLimitsRecord_Scope)(0),                  // 35: kvorum.v1.EntryLimitsRecord.Scope
-	(*ItemStatus)(nil),                            // 36: kvorum.v1.ItemStatus
+	(*UpdateEntryRequest)(nil),                    // 8: kvorum.v1.UpdateEntryRequest
+	(*UpdateEntryResponse)(nil),                   // 9: kvorum.v1.UpdateEntryResponse
+	(*GetEntryRequest)(nil),                       // 10: kvorum.v1.GetEntryRequest
+	(*GetEntryResponse)(nil),                      // 11: kvorum.v1.GetEntryResponse
+	(*EntryKey)(nil),                              // 12: kvorum.v1.EntryKey
+	(*GetEntriesRequest)(nil),                     // 13: kvorum.v1.GetEntriesRequest
+	(*GetEntriesResponse)(nil),                    // 14: kvorum.v1.GetEntriesResponse
+	(*DeleteEntryRequest)(nil),                    // 15: kvorum.v1.DeleteEntryRequest
+	(*DeleteEntryResponse)(nil),                   // 16: kvorum.v1.DeleteEntryResponse
+	(*DeleteEntriesRequest)(nil),                  // 17: kvorum.v1.DeleteEntriesRequest
+	(*DeleteEntriesResponse)(nil),                 // 18: kvorum.v1.DeleteEntriesResponse
+	(*ListSelection)(nil),                         // 19: kvorum.v1.ListSelection
+	(*ListEntriesRequest)(nil),                    // 20: kvorum.v1.ListEntriesRequest
+	(*ListEntriesResponse)(nil),                   // 21: kvorum.v1.ListEntriesResponse
+	(*ListEntryNamespacesRequest)(nil),            // 22: kvorum.v1.ListEntryNamespacesRequest
+	(*ListEntryNamespacesResponse)(nil),           // 23: kvorum.v1.ListEntryNamespacesResponse
+	(*AlterEntryLimitsRequest)(nil),               // 24: kvorum.v1.AlterEntryLimitsRequest
+	(*AlterEntryLimitsResponse)(nil),              // 25: kvorum.v1.AlterEntryLimitsResponse
+	(*GetEntriesResponse_Result)(nil),             // 26: kvorum.v1.GetEntriesResponse.Result
+	(*ListEntryNamespacesResponse_Namespace)(nil), // 27: kvorum.v1.ListEntryNamespacesResponse.Namespace
+	(*Position)(nil),                              // 28: kvorum.v1.Position
+	(*EntryOwner)(nil),                            // 29: kvorum.v1.EntryOwner
+	(*durationpb.Duration)(nil),                   // 30: google.protobuf.Duration
+	(*WriteOptions)(nil),                          // 31: kvorum.v1.WriteOptions
+	(*ResponseHeader)(nil),                        // 32: kvorum.v1.ResponseHeader
+	(*ReadOptions)(nil),                           // 33: kvorum.v1.ReadOptions
+	(*PageRequest)(nil),                           // 34: kvorum.v1.PageRequest
+	(*PageResponse)(nil),                          // 35: kvorum.v1.PageResponse
+	(*EntryLimitsRecord)(nil),                     // 36: kvorum.v1.EntryLimitsRecord
+	(EntryLimitsRecord_Scope)(0),                  // 37: kvorum.v1.EntryLimitsRecord.Scope
+	(*ItemStatus)(nil),                            // 38: kvorum.v1.ItemStatus
 }
 var file_kvorum_v1_entry_proto_depIdxs = []int32{
 	1,  // 0: kvorum.v1.RangeState.range:type_name -> kvorum.v1.KeyRange
-	26, // 1: kvorum.v1.RangeState.position:type_name -> kvorum.v1.Position
-	27, // 2: kvorum.v1.Entry.owner:type_name -> kvorum.v1.EntryOwner
+	28, // 1: kvorum.v1.RangeState.position:type_name -> kvorum.v1.Position
+	29, // 2: kvorum.v1.Entry.owner:type_name -> kvorum.v1.EntryOwner
 	0,  // 3: kvorum.v1.Entry.stats:type_name -> kvorum.v1.EntryStats
-	28, // 4: kvorum.v1.Entry.expires_in:type_name -> google.protobuf.Duration
-	29, // 5: kvorum.v1.PutEntryRequest.options:type_name -> kvorum.v1.WriteOptions
-	27, // 6: kvorum.v1.PutEntryRequest.owner:type_name -> kvorum.v1.EntryOwner
-	30, // 7: kvorum.v1.PutEntryResponse.header:type_name -> kvorum.v1.ResponseHeader
+	30, // 4: kvorum.v1.Entry.expires_in:type_name -> google.protobuf.Duration
+	31, // 5: kvorum.v1.PutEntryRequest.options:type_name -> kvorum.v1.WriteOptions
+	29, // 6: kvorum.v1.PutEntryRequest.owner:type_name -> kvorum.v1.EntryOwner
+	32, // 7: kvorum.v1.PutEntryResponse.header:type_name -> kvorum.v1.ResponseHeader
 	0,  // 8: kvorum.v1.PutEntryResponse.stats:type_name -> kvorum.v1.EntryStats
-	28, // 9: kvorum.v1.PutExpiringEntryRequest.ttl:type_name -> google.protobuf.Duration
-	29, // 10: kvorum.v1.PutExpiringEntryRequest.options:type_name -> kvorum.v1.WriteOptions
-	30, // 11: kvorum.v1.PutExpiringEntryResponse.header:type_name -> kvorum.v1.ResponseHeader
+	30, // 9: kvorum.v1.PutExpiringEntryRequest.ttl:type_name -> google.protobuf.Duration
+	31, // 10: kvorum.v1.PutExpiringEntryRequest.options:type_name -> kvorum.v1.WriteOptions
+	32, // 11: kvorum.v1.PutExpiringEntryResponse.header:type_name -> kvorum.v1.ResponseHeader
 	0,  // 12: kvorum.v1.PutExpiringEntryResponse.stats:type_name -> kvorum.v1.EntryStats
-	31, // 13: kvorum.v1.GetEntryRequest.options:type_name -> kvorum.v1.ReadOptions
-	30, // 14: kvorum.v1.GetEntryResponse.header:type_name -> kvorum.v1.ResponseHeader
-	3,  // 15: kvorum.v1.GetEntryResponse.entry:type_name -> kvorum.v1.Entry
-	10, // 16: kvorum.v1.GetEntriesRequest.names:type_name -> kvorum.v1.EntryKey
-	31, // 17: kvorum.v1.GetEntriesRequest.options:type_name -> kvorum.v1.ReadOptions
-	30, // 18: kvorum.v1.GetEntriesResponse.header:type_name -> kvorum.v1.ResponseHeader
-	24, // 19: kvorum.v1.GetEntriesResponse.results:type_name -> kvorum.v1.GetEntriesResponse.Result
-	10, // 20: kvorum.v1.GetEntriesResponse.unread:type_name -> kvorum.v1.EntryKey
-	29, // 21: kvorum.v1.DeleteEntryRequest.options:type_name -> kvorum.v1.WriteOptions
-	30, // 22: kvorum.v1.DeleteEntryResponse.header:type_name -> kvorum.v1.ResponseHeader
-	1,  // 23: kvorum.v1.DeleteEntriesRequest.range:type_name -> kvorum.v1.KeyRange
-	10, // 24: kvorum.v1.DeleteEntriesRequest.names:type_name -> kvorum.v1.EntryKey
-	29, // 25: kvorum.v1.DeleteEntriesRequest.options:type_name -> kvorum.v1.WriteOptions
-	30, // 26: kvorum.v1.DeleteEntriesResponse.header:type_name -> kvorum.v1.ResponseHeader
-	31, // 27: kvorum.v1.ListEntriesRequest.options:type_name -> kvorum.v1.ReadOptions
-	32, // 28: kvorum.v1.ListEntriesRequest.page:type_name -> kvorum.v1.PageRequest
-	17, // 29: kvorum.v1.ListEntriesRequest.selection:type_name -> kvorum.v1.ListSelection
-	30, // 30: kvorum.v1.ListEntriesResponse.header:type_name -> kvorum.v1.ResponseHeader
-	3,  // 31: kvorum.v1.ListEntriesResponse.entries:type_name -> kvorum.v1.Entry
-	33, // 32: kvorum.v1.ListEntriesResponse.page:type_name -> kvorum.v1.PageResponse
-	17, // 33: kvorum.v1.ListEntriesResponse.selection:type_name -> kvorum.v1.ListSelection
-	2,  // 34: kvorum.v1.ListEntriesResponse.state:type_name -> kvorum.v1.RangeState
-	31, // 35: kvorum.v1.ListEntryNamespacesRequest.options:type_name -> kvorum.v1.ReadOptions
-	32, // 36: kvorum.v1.ListEntryNamespacesRequest.page:type_name -> kvorum.v1.PageRequest
-	30, // 37: kvorum.v1.ListEntryNamespacesResponse.header:type_name -> kvorum.v1.ResponseHeader
-	25, // 38: kvorum.v1.ListEntryNamespacesResponse.namespaces:type_name -> kvorum.v1.ListEntryNamespacesResponse.Namespace
-	33, // 39: kvorum.v1.ListEntryNamespacesResponse.page:type_name -> kvorum.v1.PageResponse
-	25, // 40: kvorum.v1.ListEntryNamespacesResponse.store:type_name -> kvorum.v1.ListEntryNamespacesResponse.Namespace
-	34, // 41: kvorum.v1.ListEntryNamespacesResponse.limits:type_name -> kvorum.v1.EntryLimitsRecord
-	35, // 42: kvorum.v1.AlterEntryLimitsRequest.scope:type_name -> kvorum.v1.EntryLimitsRecord.Scope
-	29, // 43: kvorum.v1.AlterEntryLimitsRequest.options:type_name -> kvorum.v1.WriteOptions
-	30, // 44: kvorum.v1.AlterEntryLimitsResponse.header:type_name -> kvorum.v1.ResponseHeader
-	36, // 45: kvorum.v1.GetEntriesResponse.Result.status:type_name -> kvorum.v1.ItemStatus
-	3,  // 46: kvorum.v1.GetEntriesResponse.Result.entry:type_name -> kvorum.v1.Entry
-	4,  // 47: kvorum.v1.EntryService.Put:input_type -> kvorum.v1.PutEntryRequest
-	8,  // 48: kvorum.v1.EntryService.Get:input_type -> kvorum.v1.GetEntryRequest
-	13, // 49: kvorum.v1.EntryService.Delete:input_type -> kvorum.v1.DeleteEntryRequest
-	18, // 50: kvorum.v1.EntryService.List:input_type -> kvorum.v1.ListEntriesRequest
-	20, // 51: kvorum.v1.EntryService.ListNamespaces:input_type -> kvorum.v1.ListEntryNamespacesRequest
-	11, // 52: kvorum.v1.EntryService.GetMany:input_type -> kvorum.v1.GetEntriesRequest
-	6,  // 53: kvorum.v1.EntryService.PutExpiring:input_type -> kvorum.v1.PutExpiringEntryRequest
-	15, // 54: kvorum.v1.EntryService.DeleteMany:input_type -> kvorum.v1.DeleteEntriesRequest
-	22, // 55: kvorum.v1.EntryService.AlterLimits:input_type -> kvorum.v1.AlterEntryLimitsRequest
-	5,  // 56: kvorum.v1.EntryService.Put:output_type -> kvorum.v1.PutEntryResponse
-	9,  // 57: kvorum.v1.EntryService.Get:output_type -> kvorum.v1.GetEntryResponse
-	14, // 58: kvorum.v1.EntryService.Delete:output_type -> kvorum.v1.DeleteEntryResponse
-	19, // 59: kvorum.v1.EntryService.List:output_type -> kvorum.v1.ListEntriesResponse
-	21, // 60: kvorum.v1.EntryService.ListNamespaces:output_type -> kvorum.v1.ListEntryNamespacesResponse
-	12, // 61: kvorum.v1.EntryService.GetMany:output_type -> kvorum.v1.GetEntriesResponse
-	7,  // 62: kvorum.v1.EntryService.PutExpiring:output_type -> kvorum.v1.PutExpiringEntryResponse
-	16, // 63: kvorum.v1.EntryService.DeleteMany:output_type -> kvorum.v1.DeleteEntriesResponse
-	23, // 64: kvorum.v1.EntryService.AlterLimits:output_type -> kvorum.v1.AlterEntryLimitsResponse
-	56, // [56:65] is the sub-list for method output_type
-	47, // [47:56] is the sub-list for method input_type
-	47, // [47:47] is the sub-list for extension type_name
-	47, // [47:47] is the sub-list for extension extendee
-	0,  // [0:47] is the sub-list for field type_name
+	30, // 13: kvorum.v1.UpdateEntryRequest.ttl:type_name -> google.protobuf.Duration
+	31, // 14: kvorum.v1.UpdateEntryRequest.options:type_name -> kvorum.v1.WriteOptions
+	32, // 15: kvorum.v1.UpdateEntryResponse.header:type_name -> kvorum.v1.ResponseHeader
+	0,  // 16: kvorum.v1.UpdateEntryResponse.stats:type_name -> kvorum.v1.EntryStats
+	33, // 17: kvorum.v1.GetEntryRequest.options:type_name -> kvorum.v1.ReadOptions
+	32, // 18: kvorum.v1.GetEntryResponse.header:type_name -> kvorum.v1.ResponseHeader
+	3,  // 19: kvorum.v1.GetEntryResponse.entry:type_name -> kvorum.v1.Entry
+	12, // 20: kvorum.v1.GetEntriesRequest.names:type_name -> kvorum.v1.EntryKey
+	33, // 21: kvorum.v1.GetEntriesRequest.options:type_name -> kvorum.v1.ReadOptions
+	32, // 22: kvorum.v1.GetEntriesResponse.header:type_name -> kvorum.v1.ResponseHeader
+	26, // 23: kvorum.v1.GetEntriesResponse.results:type_name -> kvorum.v1.GetEntriesResponse.Result
+	12, // 24: kvorum.v1.GetEntriesResponse.unread:type_name -> kvorum.v1.EntryKey
+	31, // 25: kvorum.v1.DeleteEntryRequest.options:type_name -> kvorum.v1.WriteOptions
+	32, // 26: kvorum.v1.DeleteEntryResponse.header:type_name -> kvorum.v1.ResponseHeader
+	1,  // 27: kvorum.v1.DeleteEntriesRequest.range:type_name -> kvorum.v1.KeyRange
+	12, // 28: kvorum.v1.DeleteEntriesRequest.names:type_name -> kvorum.v1.EntryKey
+	31, // 29: kvorum.v1.DeleteEntriesRequest.options:type_name -> kvorum.v1.WriteOptions
+	32, // 30: kvorum.v1.DeleteEntriesResponse.header:type_name -> kvorum.v1.ResponseHeader
+	33, // 31: kvorum.v1.ListEntriesRequest.options:type_name -> kvorum.v1.ReadOptions
+	34, // 32: kvorum.v1.ListEntriesRequest.page:type_name -> kvorum.v1.PageRequest
+	19, // 33: kvorum.v1.ListEntriesRequest.selection:type_name -> kvorum.v1.ListSelection
+	32, // 34: kvorum.v1.ListEntriesResponse.header:type_name -> kvorum.v1.ResponseHeader
+	3,  // 35: kvorum.v1.ListEntriesResponse.entries:type_name -> kvorum.v1.Entry
+	35, // 36: kvorum.v1.ListEntriesResponse.page:type_name -> kvorum.v1.PageResponse
+	19, // 37: kvorum.v1.ListEntriesResponse.selection:type_name -> kvorum.v1.ListSelection
+	2,  // 38: kvorum.v1.ListEntriesResponse.state:type_name -> kvorum.v1.RangeState
+	33, // 39: kvorum.v1.ListEntryNamespacesRequest.options:type_name -> kvorum.v1.ReadOptions
+	34, // 40: kvorum.v1.ListEntryNamespacesRequest.page:type_name -> kvorum.v1.PageRequest
+	32, // 41: kvorum.v1.ListEntryNamespacesResponse.header:type_name -> kvorum.v1.ResponseHeader
+	27, // 42: kvorum.v1.ListEntryNamespacesResponse.namespaces:type_name -> kvorum.v1.ListEntryNamespacesResponse.Namespace
+	35, // 43: kvorum.v1.ListEntryNamespacesResponse.page:type_name -> kvorum.v1.PageResponse
+	27, // 44: kvorum.v1.ListEntryNamespacesResponse.store:type_name -> kvorum.v1.ListEntryNamespacesResponse.Namespace
+	36, // 45: kvorum.v1.ListEntryNamespacesResponse.limits:type_name -> kvorum.v1.EntryLimitsRecord
+	37, // 46: kvorum.v1.AlterEntryLimitsRequest.scope:type_name -> kvorum.v1.EntryLimitsRecord.Scope
+	31, // 47: kvorum.v1.AlterEntryLimitsRequest.options:type_name -> kvorum.v1.WriteOptions
+	32, // 48: kvorum.v1.AlterEntryLimitsResponse.header:type_name -> kvorum.v1.ResponseHeader
+	38, // 49: kvorum.v1.GetEntriesResponse.Result.status:type_name -> kvorum.v1.ItemStatus
+	3,  // 50: kvorum.v1.GetEntriesResponse.Result.entry:type_name -> kvorum.v1.Entry
+	4,  // 51: kvorum.v1.EntryService.Put:input_type -> kvorum.v1.PutEntryRequest
+	10, // 52: kvorum.v1.EntryService.Get:input_type -> kvorum.v1.GetEntryRequest
+	15, // 53: kvorum.v1.EntryService.Delete:input_type -> kvorum.v1.DeleteEntryRequest
+	20, // 54: kvorum.v1.EntryService.List:input_type -> kvorum.v1.ListEntriesRequest
+	22, // 55: kvorum.v1.EntryService.ListNamespaces:input_type -> kvorum.v1.ListEntryNamespacesRequest
+	13, // 56: kvorum.v1.EntryService.GetMany:input_type -> kvorum.v1.GetEntriesRequest
+	6,  // 57: kvorum.v1.EntryService.PutExpiring:input_type -> kvorum.v1.PutExpiringEntryRequest
+	8,  // 58: kvorum.v1.EntryService.Update:input_type -> kvorum.v1.UpdateEntryRequest
+	17, // 59: kvorum.v1.EntryService.DeleteMany:input_type -> kvorum.v1.DeleteEntriesRequest
+	24, // 60: kvorum.v1.EntryService.AlterLimits:input_type -> kvorum.v1.AlterEntryLimitsRequest
+	5,  // 61: kvorum.v1.EntryService.Put:output_type -> kvorum.v1.PutEntryResponse
+	11, // 62: kvorum.v1.EntryService.Get:output_type -> kvorum.v1.GetEntryResponse
+	16, // 63: kvorum.v1.EntryService.Delete:output_type -> kvorum.v1.DeleteEntryResponse
+	21, // 64: kvorum.v1.EntryService.List:output_type -> kvorum.v1.ListEntriesResponse
+	23, // 65: kvorum.v1.EntryService.ListNamespaces:output_type -> kvorum.v1.ListEntryNamespacesResponse
+	14, // 66: kvorum.v1.EntryService.GetMany:output_type -> kvorum.v1.GetEntriesResponse
+	7,  // 67: kvorum.v1.EntryService.PutExpiring:output_type -> kvorum.v1.PutExpiringEntryResponse
+	9,  // 68: kvorum.v1.EntryService.Update:output_type -> kvorum.v1.UpdateEntryResponse
+	18, // 69: kvorum.v1.EntryService.DeleteMany:output_type -> kvorum.v1.DeleteEntriesResponse
+	25, // 70: kvorum.v1.EntryService.AlterLimits:output_type -> kvorum.v1.AlterEntryLimitsResponse
+	61, // [61:71] is the sub-list for method output_type
+	51, // [51:61] is the sub-list for method input_type
+	51, // [51:51] is the sub-list for extension type_name
+	51, // [51:51] is the sub-list for extension extendee
+	0,  // [0:51] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_entry_proto_init() }
@@ -2240,15 +2447,16 @@ func file_kvorum_v1_entry_proto_init() {
 	file_kvorum_v1_record_proto_init()
 	file_kvorum_v1_entry_proto_msgTypes[4].OneofWrappers = []any{}
 	file_kvorum_v1_entry_proto_msgTypes[6].OneofWrappers = []any{}
-	file_kvorum_v1_entry_proto_msgTypes[13].OneofWrappers = []any{}
-	file_kvorum_v1_entry_proto_msgTypes[22].OneofWrappers = []any{}
+	file_kvorum_v1_entry_proto_msgTypes[8].OneofWrappers = []any{}
+	file_kvorum_v1_entry_proto_msgTypes[15].OneofWrappers = []any{}
+	file_kvorum_v1_entry_proto_msgTypes[24].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_entry_proto_rawDesc), len(file_kvorum_v1_entry_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   26,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -25,6 +25,7 @@ const (
 	EntryService_ListNamespaces_FullMethodName = "/kvorum.v1.EntryService/ListNamespaces"
 	EntryService_GetMany_FullMethodName        = "/kvorum.v1.EntryService/GetMany"
 	EntryService_PutExpiring_FullMethodName    = "/kvorum.v1.EntryService/PutExpiring"
+	EntryService_Update_FullMethodName         = "/kvorum.v1.EntryService/Update"
 	EntryService_DeleteMany_FullMethodName     = "/kvorum.v1.EntryService/DeleteMany"
 	EntryService_AlterLimits_FullMethodName    = "/kvorum.v1.EntryService/AlterLimits"
 )
@@ -46,6 +47,9 @@ type EntryServiceClient interface {
 	// Writes an entry that is deleted after a time to live. A later Put makes it permanent. It also
 	// needs DELETE if the key holds an entry without a time to live. Needs metadata.version 10.
 	PutExpiring(ctx context.Context, in *PutExpiringEntryRequest, opts ...grpc.CallOption) (*PutExpiringEntryResponse, error)
+	// Like PutExpiring or Put, but for an existing entry whose owner or value can be kept. It fails
+	// with UNKNOWN_KEY if there is none, and with ENTRY_LOCKED for a lock.
+	Update(ctx context.Context, in *UpdateEntryRequest, opts ...grpc.CallOption) (*UpdateEntryResponse, error)
 	// Deletes a range or a list of keys in one commit. More than 10,000 entries give
 	// POLICY_VIOLATION, and nothing is deleted.
 	DeleteMany(ctx context.Context, in *DeleteEntriesRequest, opts ...grpc.CallOption) (*DeleteEntriesResponse, error)
@@ -132,6 +136,16 @@ func (c *entryServiceClient) PutExpiring(ctx context.Context, in *PutExpiringEnt
 	return out, nil
 }
 
+func (c *entryServiceClient) Update(ctx context.Context, in *UpdateEntryRequest, opts ...grpc.CallOption) (*UpdateEntryResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(UpdateEntryResponse)
+	err := c.cc.Invoke(ctx, EntryService_Update_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *entryServiceClient) DeleteMany(ctx context.Context, in *DeleteEntriesRequest, opts ...grpc.CallOption) (*DeleteEntriesResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(DeleteEntriesResponse)
@@ -169,6 +183,9 @@ type EntryServiceServer interface {
 	// Writes an entry that is deleted after a time to live. A later Put makes it permanent. It also
 	// needs DELETE if the key holds an entry without a time to live. Needs metadata.version 10.
 	PutExpiring(context.Context, *PutExpiringEntryRequest) (*PutExpiringEntryResponse, error)
+	// Like PutExpiring or Put, but for an existing entry whose owner or value can be kept. It fails
+	// with UNKNOWN_KEY if there is none, and with ENTRY_LOCKED for a lock.
+	Update(context.Context, *UpdateEntryRequest) (*UpdateEntryResponse, error)
 	// Deletes a range or a list of keys in one commit. More than 10,000 entries give
 	// POLICY_VIOLATION, and nothing is deleted.
 	DeleteMany(context.Context, *DeleteEntriesRequest) (*DeleteEntriesResponse, error)
@@ -205,6 +222,9 @@ func (UnimplementedEntryServiceServer) GetMany(context.Context, *GetEntriesReque
 }
 func (UnimplementedEntryServiceServer) PutExpiring(context.Context, *PutExpiringEntryRequest) (*PutExpiringEntryResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method PutExpiring not implemented")
+}
+func (UnimplementedEntryServiceServer) Update(context.Context, *UpdateEntryRequest) (*UpdateEntryResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method Update not implemented")
 }
 func (UnimplementedEntryServiceServer) DeleteMany(context.Context, *DeleteEntriesRequest) (*DeleteEntriesResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method DeleteMany not implemented")
@@ -359,6 +379,24 @@ func _EntryService_PutExpiring_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
+func _EntryService_Update_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(UpdateEntryRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(EntryServiceServer).Update(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: EntryService_Update_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(EntryServiceServer).Update(ctx, req.(*UpdateEntryRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _EntryService_DeleteMany_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(DeleteEntriesRequest)
 	if err := dec(in); err != nil {
@@ -429,6 +467,10 @@ var EntryService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "PutExpiring",
 			Handler:    _EntryService_PutExpiring_Handler,
+		},
+		{
+			MethodName: "Update",
+			Handler:    _EntryService_Update_Handler,
 		},
 		{
 			MethodName: "DeleteMany",

@@ -45,6 +45,7 @@ type Operation struct {
 	//	*Operation_UnregisterBroker
 	//	*Operation_PutExpiringEntry
 	//	*Operation_DeleteEntries
+	//	*Operation_UpdateEntry
 	Operation     isOperation_Operation `protobuf_oneof:"operation"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -249,6 +250,15 @@ func (x *Operation) GetDeleteEntries() *DeleteEntriesRequest {
 	return nil
 }
 
+func (x *Operation) GetUpdateEntry() *UpdateEntryRequest {
+	if x != nil {
+		if x, ok := x.Operation.(*Operation_UpdateEntry); ok {
+			return x.UpdateEntry
+		}
+	}
+	return nil
+}
+
 type isOperation_Operation interface {
 	isOperation_Operation()
 }
@@ -325,6 +335,10 @@ type Operation_DeleteEntries struct {
 	DeleteEntries *DeleteEntriesRequest `protobuf:"bytes,18,opt,name=delete_entries,json=deleteEntries,proto3,oneof"`
 }
 
+type Operation_UpdateEntry struct {
+	UpdateEntry *UpdateEntryRequest `protobuf:"bytes,19,opt,name=update_entry,json=updateEntry,proto3,oneof"`
+}
+
 func (*Operation_PutEntry) isOperation_Operation() {}
 
 func (*Operation_DeleteEntry) isOperation_Operation() {}
@@ -360,6 +374,8 @@ func (*Operation_UnregisterBroker) isOperation_Operation() {}
 func (*Operation_PutExpiringEntry) isOperation_Operation() {}
 
 func (*Operation_DeleteEntries) isOperation_Operation() {}
+
+func (*Operation_UpdateEntry) isOperation_Operation() {}
 
 // A condition that must hold before the first operation, or the transaction fails with ABORTED /
 // INVALID_UPDATE_VERSION.
@@ -636,6 +652,7 @@ type OperationResult struct {
 	//	*OperationResult_UnregisterBroker
 	//	*OperationResult_PutExpiringEntry
 	//	*OperationResult_DeleteEntries
+	//	*OperationResult_UpdateEntry
 	Result        isOperationResult_Result `protobuf_oneof:"result"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -840,6 +857,15 @@ func (x *OperationResult) GetDeleteEntries() *DeleteEntriesResponse {
 	return nil
 }
 
+func (x *OperationResult) GetUpdateEntry() *UpdateEntryResponse {
+	if x != nil {
+		if x, ok := x.Result.(*OperationResult_UpdateEntry); ok {
+			return x.UpdateEntry
+		}
+	}
+	return nil
+}
+
 type isOperationResult_Result interface {
 	isOperationResult_Result()
 }
@@ -916,6 +942,10 @@ type OperationResult_DeleteEntries struct {
 	DeleteEntries *DeleteEntriesResponse `protobuf:"bytes,18,opt,name=delete_entries,json=deleteEntries,proto3,oneof"`
 }
 
+type OperationResult_UpdateEntry struct {
+	UpdateEntry *UpdateEntryResponse `protobuf:"bytes,19,opt,name=update_entry,json=updateEntry,proto3,oneof"`
+}
+
 func (*OperationResult_PutEntry) isOperationResult_Result() {}
 
 func (*OperationResult_DeleteEntry) isOperationResult_Result() {}
@@ -951,6 +981,8 @@ func (*OperationResult_UnregisterBroker) isOperationResult_Result() {}
 func (*OperationResult_PutExpiringEntry) isOperationResult_Result() {}
 
 func (*OperationResult_DeleteEntries) isOperationResult_Result() {}
+
+func (*OperationResult_UpdateEntry) isOperationResult_Result() {}
 
 type CommitResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1484,7 +1516,7 @@ var File_kvorum_v1_metadata_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_metadata_proto_rawDesc = "" +
 	"\n" +
-	"\x18kvorum/v1/metadata.proto\x12\tkvorum.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16kvorum/v1/access.proto\x1a\x13kvorum/v1/acl.proto\x1a\x16kvorum/v1/broker.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/config.proto\x1a\x1akvorum/v1/credential.proto\x1a\x15kvorum/v1/entry.proto\x1a\x17kvorum/v1/feature.proto\x1a\x15kvorum/v1/quota.proto\x1a\x15kvorum/v1/topic.proto\"\x90\v\n" +
+	"\x18kvorum/v1/metadata.proto\x12\tkvorum.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16kvorum/v1/access.proto\x1a\x13kvorum/v1/acl.proto\x1a\x16kvorum/v1/broker.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/config.proto\x1a\x1akvorum/v1/credential.proto\x1a\x15kvorum/v1/entry.proto\x1a\x17kvorum/v1/feature.proto\x1a\x15kvorum/v1/quota.proto\x1a\x15kvorum/v1/topic.proto\"\xd4\v\n" +
 	"\tOperation\x129\n" +
 	"\tput_entry\x18\x01 \x01(\v2\x1a.kvorum.v1.PutEntryRequestH\x00R\bputEntry\x12B\n" +
 	"\fdelete_entry\x18\x02 \x01(\v2\x1d.kvorum.v1.DeleteEntryRequestH\x00R\vdeleteEntry\x12E\n" +
@@ -1506,7 +1538,8 @@ const file_kvorum_v1_metadata_proto_rawDesc = "" +
 	"\x0eundrain_broker\x18\x0f \x01(\v2\x1f.kvorum.v1.UndrainBrokerRequestH\x00R\rundrainBroker\x12Q\n" +
 	"\x11unregister_broker\x18\x10 \x01(\v2\".kvorum.v1.UnregisterBrokerRequestH\x00R\x10unregisterBroker\x12R\n" +
 	"\x12put_expiring_entry\x18\x11 \x01(\v2\".kvorum.v1.PutExpiringEntryRequestH\x00R\x10putExpiringEntry\x12H\n" +
-	"\x0edelete_entries\x18\x12 \x01(\v2\x1f.kvorum.v1.DeleteEntriesRequestH\x00R\rdeleteEntriesB\v\n" +
+	"\x0edelete_entries\x18\x12 \x01(\v2\x1f.kvorum.v1.DeleteEntriesRequestH\x00R\rdeleteEntries\x12B\n" +
+	"\fupdate_entry\x18\x13 \x01(\v2\x1d.kvorum.v1.UpdateEntryRequestH\x00R\vupdateEntryB\v\n" +
 	"\toperation\"\x87\b\n" +
 	"\fPrecondition\x12<\n" +
 	"\x05entry\x18\x01 \x01(\v2$.kvorum.v1.Precondition.EntryVersionH\x00R\x05entry\x127\n" +
@@ -1550,7 +1583,7 @@ const file_kvorum_v1_metadata_proto_rawDesc = "" +
 	"operations\x18\x02 \x03(\v2\x14.kvorum.v1.OperationR\n" +
 	"operations\x12=\n" +
 	"\rpreconditions\x18\x03 \x03(\v2\x17.kvorum.v1.PreconditionR\rpreconditions\x121\n" +
-	"\aoptions\x18\x04 \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\"\xa5\v\n" +
+	"\aoptions\x18\x04 \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\"\xea\v\n" +
 	"\x0fOperationResult\x12:\n" +
 	"\tput_entry\x18\x01 \x01(\v2\x1b.kvorum.v1.PutEntryResponseH\x00R\bputEntry\x12C\n" +
 	"\fdelete_entry\x18\x02 \x01(\v2\x1e.kvorum.v1.DeleteEntryResponseH\x00R\vdeleteEntry\x12F\n" +
@@ -1572,7 +1605,8 @@ const file_kvorum_v1_metadata_proto_rawDesc = "" +
 	"\x0eundrain_broker\x18\x0f \x01(\v2 .kvorum.v1.UndrainBrokerResponseH\x00R\rundrainBroker\x12R\n" +
 	"\x11unregister_broker\x18\x10 \x01(\v2#.kvorum.v1.UnregisterBrokerResponseH\x00R\x10unregisterBroker\x12S\n" +
 	"\x12put_expiring_entry\x18\x11 \x01(\v2#.kvorum.v1.PutExpiringEntryResponseH\x00R\x10putExpiringEntry\x12I\n" +
-	"\x0edelete_entries\x18\x12 \x01(\v2 .kvorum.v1.DeleteEntriesResponseH\x00R\rdeleteEntriesB\b\n" +
+	"\x0edelete_entries\x18\x12 \x01(\v2 .kvorum.v1.DeleteEntriesResponseH\x00R\rdeleteEntries\x12C\n" +
+	"\fupdate_entry\x18\x13 \x01(\v2\x1e.kvorum.v1.UpdateEntryResponseH\x00R\vupdateEntryB\b\n" +
 	"\x06result\"y\n" +
 	"\x0eCommitResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x124\n" +
@@ -1638,32 +1672,34 @@ var file_kvorum_v1_metadata_proto_goTypes = []any{
 	(*UnregisterBrokerRequest)(nil),             // 28: kvorum.v1.UnregisterBrokerRequest
 	(*PutExpiringEntryRequest)(nil),             // 29: kvorum.v1.PutExpiringEntryRequest
 	(*DeleteEntriesRequest)(nil),                // 30: kvorum.v1.DeleteEntriesRequest
-	(*PartitionClaim)(nil),                      // 31: kvorum.v1.PartitionClaim
-	(*RangeState)(nil),                          // 32: kvorum.v1.RangeState
-	(*WriteOptions)(nil),                        // 33: kvorum.v1.WriteOptions
-	(*PutEntryResponse)(nil),                    // 34: kvorum.v1.PutEntryResponse
-	(*DeleteEntryResponse)(nil),                 // 35: kvorum.v1.DeleteEntryResponse
-	(*CreateTopicsResponse)(nil),                // 36: kvorum.v1.CreateTopicsResponse
-	(*DeleteTopicsResponse)(nil),                // 37: kvorum.v1.DeleteTopicsResponse
-	(*CreatePartitionsResponse)(nil),            // 38: kvorum.v1.CreatePartitionsResponse
-	(*AlterConfigsResponse)(nil),                // 39: kvorum.v1.AlterConfigsResponse
-	(*AlterClientQuotasResponse)(nil),           // 40: kvorum.v1.AlterClientQuotasResponse
-	(*CreateAclsResponse)(nil),                  // 41: kvorum.v1.CreateAclsResponse
-	(*DeleteAclsResponse)(nil),                  // 42: kvorum.v1.DeleteAclsResponse
-	(*AlterUserScramCredentialsResponse)(nil),   // 43: kvorum.v1.AlterUserScramCredentialsResponse
-	(*UpdateFeaturesResponse)(nil),              // 44: kvorum.v1.UpdateFeaturesResponse
-	(*ElectLeadersResponse)(nil),                // 45: kvorum.v1.ElectLeadersResponse
-	(*AlterPartitionReassignmentsResponse)(nil), // 46: kvorum.v1.AlterPartitionReassignmentsResponse
-	(*DrainBrokerResponse)(nil),                 // 47: kvorum.v1.DrainBrokerResponse
-	(*UndrainBrokerResponse)(nil),               // 48: kvorum.v1.UndrainBrokerResponse
-	(*UnregisterBrokerResponse)(nil),            // 49: kvorum.v1.UnregisterBrokerResponse
-	(*PutExpiringEntryResponse)(nil),            // 50: kvorum.v1.PutExpiringEntryResponse
-	(*DeleteEntriesResponse)(nil),               // 51: kvorum.v1.DeleteEntriesResponse
-	(*ResponseHeader)(nil),                      // 52: kvorum.v1.ResponseHeader
-	(*Position)(nil),                            // 53: kvorum.v1.Position
-	(Wait)(0),                                   // 54: kvorum.v1.Wait
-	(*durationpb.Duration)(nil),                 // 55: google.protobuf.Duration
-	(*ConfigResource)(nil),                      // 56: kvorum.v1.ConfigResource
+	(*UpdateEntryRequest)(nil),                  // 31: kvorum.v1.UpdateEntryRequest
+	(*PartitionClaim)(nil),                      // 32: kvorum.v1.PartitionClaim
+	(*RangeState)(nil),                          // 33: kvorum.v1.RangeState
+	(*WriteOptions)(nil),                        // 34: kvorum.v1.WriteOptions
+	(*PutEntryResponse)(nil),                    // 35: kvorum.v1.PutEntryResponse
+	(*DeleteEntryResponse)(nil),                 // 36: kvorum.v1.DeleteEntryResponse
+	(*CreateTopicsResponse)(nil),                // 37: kvorum.v1.CreateTopicsResponse
+	(*DeleteTopicsResponse)(nil),                // 38: kvorum.v1.DeleteTopicsResponse
+	(*CreatePartitionsResponse)(nil),            // 39: kvorum.v1.CreatePartitionsResponse
+	(*AlterConfigsResponse)(nil),                // 40: kvorum.v1.AlterConfigsResponse
+	(*AlterClientQuotasResponse)(nil),           // 41: kvorum.v1.AlterClientQuotasResponse
+	(*CreateAclsResponse)(nil),                  // 42: kvorum.v1.CreateAclsResponse
+	(*DeleteAclsResponse)(nil),                  // 43: kvorum.v1.DeleteAclsResponse
+	(*AlterUserScramCredentialsResponse)(nil),   // 44: kvorum.v1.AlterUserScramCredentialsResponse
+	(*UpdateFeaturesResponse)(nil),              // 45: kvorum.v1.UpdateFeaturesResponse
+	(*ElectLeadersResponse)(nil),                // 46: kvorum.v1.ElectLeadersResponse
+	(*AlterPartitionReassignmentsResponse)(nil), // 47: kvorum.v1.AlterPartitionReassignmentsResponse
+	(*DrainBrokerResponse)(nil),                 // 48: kvorum.v1.DrainBrokerResponse
+	(*UndrainBrokerResponse)(nil),               // 49: kvorum.v1.UndrainBrokerResponse
+	(*UnregisterBrokerResponse)(nil),            // 50: kvorum.v1.UnregisterBrokerResponse
+	(*PutExpiringEntryResponse)(nil),            // 51: kvorum.v1.PutExpiringEntryResponse
+	(*DeleteEntriesResponse)(nil),               // 52: kvorum.v1.DeleteEntriesResponse
+	(*UpdateEntryResponse)(nil),                 // 53: kvorum.v1.UpdateEntryResponse
+	(*ResponseHeader)(nil),                      // 54: kvorum.v1.ResponseHeader
+	(*Position)(nil),                            // 55: kvorum.v1.Position
+	(Wait)(0),                                   // 56: kvorum.v1.Wait
+	(*durationpb.Duration)(nil),                 // 57: google.protobuf.Duration
+	(*ConfigResource)(nil),                      // 58: kvorum.v1.ConfigResource
 }
 var file_kvorum_v1_metadata_proto_depIdxs = []int32{
 	13, // 0: kvorum.v1.Operation.put_entry:type_name -> kvorum.v1.PutEntryRequest
@@ -1684,51 +1720,53 @@ var file_kvorum_v1_metadata_proto_depIdxs = []int32{
 	28, // 15: kvorum.v1.Operation.unregister_broker:type_name -> kvorum.v1.UnregisterBrokerRequest
 	29, // 16: kvorum.v1.Operation.put_expiring_entry:type_name -> kvorum.v1.PutExpiringEntryRequest
 	30, // 17: kvorum.v1.Operation.delete_entries:type_name -> kvorum.v1.DeleteEntriesRequest
-	7,  // 18: kvorum.v1.Precondition.entry:type_name -> kvorum.v1.Precondition.EntryVersion
-	9,  // 19: kvorum.v1.Precondition.topic:type_name -> kvorum.v1.Precondition.TopicIs
-	10, // 20: kvorum.v1.Precondition.config:type_name -> kvorum.v1.Precondition.ConfigIs
-	11, // 21: kvorum.v1.Precondition.broker:type_name -> kvorum.v1.Precondition.BrokerIs
-	12, // 22: kvorum.v1.Precondition.lock:type_name -> kvorum.v1.Precondition.LockHeld
-	31, // 23: kvorum.v1.Precondition.claim:type_name -> kvorum.v1.PartitionClaim
-	8,  // 24: kvorum.v1.Precondition.entry_writes:type_name -> kvorum.v1.Precondition.EntryWrites
-	32, // 25: kvorum.v1.Precondition.range:type_name -> kvorum.v1.RangeState
-	0,  // 26: kvorum.v1.CommitRequest.operations:type_name -> kvorum.v1.Operation
-	1,  // 27: kvorum.v1.CommitRequest.preconditions:type_name -> kvorum.v1.Precondition
-	33, // 28: kvorum.v1.CommitRequest.options:type_name -> kvorum.v1.WriteOptions
-	34, // 29: kvorum.v1.OperationResult.put_entry:type_name -> kvorum.v1.PutEntryResponse
-	35, // 30: kvorum.v1.OperationResult.delete_entry:type_name -> kvorum.v1.DeleteEntryResponse
-	36, // 31: kvorum.v1.OperationResult.create_topics:type_name -> kvorum.v1.CreateTopicsResponse
-	37, // 32: kvorum.v1.OperationResult.delete_topics:type_name -> kvorum.v1.DeleteTopicsResponse
-	38, // 33: kvorum.v1.OperationResult.create_partitions:type_name -> kvorum.v1.CreatePartitionsResponse
-	39, // 34: kvorum.v1.OperationResult.alter_configs:type_name -> kvorum.v1.AlterConfigsResponse
-	40, // 35: kvorum.v1.OperationResult.alter_client_quotas:type_name -> kvorum.v1.AlterClientQuotasResponse
-	41, // 36: kvorum.v1.OperationResult.create_acls:type_name -> kvorum.v1.CreateAclsResponse
-	42, // 37: kvorum.v1.OperationResult.delete_acls:type_name -> kvorum.v1.DeleteAclsResponse
-	43, // 38: kvorum.v1.OperationResult.alter_user_scram_credentials:type_name -> kvorum.v1.AlterUserScramCredentialsResponse
-	44, // 39: kvorum.v1.OperationResult.update_features:type_name -> kvorum.v1.UpdateFeaturesResponse
-	45, // 40: kvorum.v1.OperationResult.elect_leaders:type_name -> kvorum.v1.ElectLeadersResponse
-	46, // 41: kvorum.v1.OperationResult.alter_partition_reassignments:type_name -> kvorum.v1.AlterPartitionReassignmentsResponse
-	47, // 42: kvorum.v1.OperationResult.drain_broker:type_name -> kvorum.v1.DrainBrokerResponse
-	48, // 43: kvorum.v1.OperationResult.undrain_broker:type_name -> kvorum.v1.UndrainBrokerResponse
-	49, // 44: kvorum.v1.OperationResult.unregister_broker:type_name -> kvorum.v1.UnregisterBrokerResponse
-	50, // 45: kvorum.v1.OperationResult.put_expiring_entry:type_name -> kvorum.v1.PutExpiringEntryResponse
-	51, // 46: kvorum.v1.OperationResult.delete_entries:type_name -> kvorum.v1.DeleteEntriesResponse
-	52, // 47: kvorum.v1.CommitResponse.header:type_name -> kvorum.v1.ResponseHeader
-	3,  // 48: kvorum.v1.CommitResponse.results:type_name -> kvorum.v1.OperationResult
-	53, // 49: kvorum.v1.AwaitAppliedRequest.position:type_name -> kvorum.v1.Position
-	54, // 50: kvorum.v1.AwaitAppliedRequest.wait:type_name -> kvorum.v1.Wait
-	55, // 51: kvorum.v1.AwaitAppliedRequest.wait_timeout:type_name -> google.protobuf.Duration
-	52, // 52: kvorum.v1.AwaitAppliedResponse.header:type_name -> kvorum.v1.ResponseHeader
-	56, // 53: kvorum.v1.Precondition.ConfigIs.resource:type_name -> kvorum.v1.ConfigResource
-	5,  // 54: kvorum.v1.MetadataService.AwaitApplied:input_type -> kvorum.v1.AwaitAppliedRequest
-	2,  // 55: kvorum.v1.MetadataService.Commit:input_type -> kvorum.v1.CommitRequest
-	6,  // 56: kvorum.v1.MetadataService.AwaitApplied:output_type -> kvorum.v1.AwaitAppliedResponse
-	4,  // 57: kvorum.v1.MetadataService.Commit:output_type -> kvorum.v1.CommitResponse
-	56, // [56:58] is the sub-list for method output_type
-	54, // [54:56] is the sub-list for method input_type
-	54, // [54:54] is the sub-list for extension type_name
-	54, // [54:54] is the sub-list for extension extendee
-	0,  // [0:54] is the sub-list for field type_name
+	31, // 18: kvorum.v1.Operation.update_entry:type_name -> kvorum.v1.UpdateEntryRequest
+	7,  // 19: kvorum.v1.Precondition.entry:type_name -> kvorum.v1.Precondition.EntryVersion
+	9,  // 20: kvorum.v1.Precondition.topic:type_name -> kvorum.v1.Precondition.TopicIs
+	10, // 21: kvorum.v1.Precondition.config:type_name -> kvorum.v1.Precondition.ConfigIs
+	11, // 22: kvorum.v1.Precondition.broker:type_name -> kvorum.v1.Precondition.BrokerIs
+	12, // 23: kvorum.v1.Precondition.lock:type_name -> kvorum.v1.Precondition.LockHeld
+	32, // 24: kvorum.v1.Precondition.claim:type_name -> kvorum.v1.PartitionClaim
+	8,  // 25: kvorum.v1.Precondition.entry_writes:type_name -> kvorum.v1.Precondition.EntryWrites
+	33, // 26: kvorum.v1.Precondition.range:type_name -> kvorum.v1.RangeState
+	0,  // 27: kvorum.v1.CommitRequest.operations:type_name -> kvorum.v1.Operation
+	1,  // 28: kvorum.v1.CommitRequest.preconditions:type_name -> kvorum.v1.Precondition
+	34, // 29: kvorum.v1.CommitRequest.options:type_name -> kvorum.v1.WriteOptions
+	35, // 30: kvorum.v1.OperationResult.put_entry:type_name -> kvorum.v1.PutEntryResponse
+	36, // 31: kvorum.v1.OperationResult.delete_entry:type_name -> kvorum.v1.DeleteEntryResponse
+	37, // 32: kvorum.v1.OperationResult.create_topics:type_name -> kvorum.v1.CreateTopicsResponse
+	38, // 33: kvorum.v1.OperationResult.delete_topics:type_name -> kvorum.v1.DeleteTopicsResponse
+	39, // 34: kvorum.v1.OperationResult.create_partitions:type_name -> kvorum.v1.CreatePartitionsResponse
+	40, // 35: kvorum.v1.OperationResult.alter_configs:type_name -> kvorum.v1.AlterConfigsResponse
+	41, // 36: kvorum.v1.OperationResult.alter_client_quotas:type_name -> kvorum.v1.AlterClientQuotasResponse
+	42, // 37: kvorum.v1.OperationResult.create_acls:type_name -> kvorum.v1.CreateAclsResponse
+	43, // 38: kvorum.v1.OperationResult.delete_acls:type_name -> kvorum.v1.DeleteAclsResponse
+	44, // 39: kvorum.v1.OperationResult.alter_user_scram_credentials:type_name -> kvorum.v1.AlterUserScramCredentialsResponse
+	45, // 40: kvorum.v1.OperationResult.update_features:type_name -> kvorum.v1.UpdateFeaturesResponse
+	46, // 41: kvorum.v1.OperationResult.elect_leaders:type_name -> kvorum.v1.ElectLeadersResponse
+	47, // 42: kvorum.v1.OperationResult.alter_partition_reassignments:type_name -> kvorum.v1.AlterPartitionReassignmentsResponse
+	48, // 43: kvorum.v1.OperationResult.drain_broker:type_name -> kvorum.v1.DrainBrokerResponse
+	49, // 44: kvorum.v1.OperationResult.undrain_broker:type_name -> kvorum.v1.UndrainBrokerResponse
+	50, // 45: kvorum.v1.OperationResult.unregister_broker:type_name -> kvorum.v1.UnregisterBrokerResponse
+	51, // 46: kvorum.v1.OperationResult.put_expiring_entry:type_name -> kvorum.v1.PutExpiringEntryResponse
+	52, // 47: kvorum.v1.OperationResult.delete_entries:type_name -> kvorum.v1.DeleteEntriesResponse
+	53, // 48: kvorum.v1.OperationResult.update_entry:type_name -> kvorum.v1.UpdateEntryResponse
+	54, // 49: kvorum.v1.CommitResponse.header:type_name -> kvorum.v1.ResponseHeader
+	3,  // 50: kvorum.v1.CommitResponse.results:type_name -> kvorum.v1.OperationResult
+	55, // 51: kvorum.v1.AwaitAppliedRequest.position:type_name -> kvorum.v1.Position
+	56, // 52: kvorum.v1.AwaitAppliedRequest.wait:type_name -> kvorum.v1.Wait
+	57, // 53: kvorum.v1.AwaitAppliedRequest.wait_timeout:type_name -> google.protobuf.Duration
+	54, // 54: kvorum.v1.AwaitAppliedResponse.header:type_name -> kvorum.v1.ResponseHeader
+	58, // 55: kvorum.v1.Precondition.ConfigIs.resource:type_name -> kvorum.v1.ConfigResource
+	5,  // 56: kvorum.v1.MetadataService.AwaitApplied:input_type -> kvorum.v1.AwaitAppliedRequest
+	2,  // 57: kvorum.v1.MetadataService.Commit:input_type -> kvorum.v1.CommitRequest
+	6,  // 58: kvorum.v1.MetadataService.AwaitApplied:output_type -> kvorum.v1.AwaitAppliedResponse
+	4,  // 59: kvorum.v1.MetadataService.Commit:output_type -> kvorum.v1.CommitResponse
+	58, // [58:60] is the sub-list for method output_type
+	56, // [56:58] is the sub-list for method input_type
+	56, // [56:56] is the sub-list for extension type_name
+	56, // [56:56] is the sub-list for extension extendee
+	0,  // [0:56] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_metadata_proto_init() }
@@ -1765,6 +1803,7 @@ func file_kvorum_v1_metadata_proto_init() {
 		(*Operation_UnregisterBroker)(nil),
 		(*Operation_PutExpiringEntry)(nil),
 		(*Operation_DeleteEntries)(nil),
+		(*Operation_UpdateEntry)(nil),
 	}
 	file_kvorum_v1_metadata_proto_msgTypes[1].OneofWrappers = []any{
 		(*Precondition_Entry)(nil),
@@ -1795,6 +1834,7 @@ func file_kvorum_v1_metadata_proto_init() {
 		(*OperationResult_UnregisterBroker)(nil),
 		(*OperationResult_PutExpiringEntry)(nil),
 		(*OperationResult_DeleteEntries)(nil),
+		(*OperationResult_UpdateEntry)(nil),
 	}
 	file_kvorum_v1_metadata_proto_msgTypes[10].OneofWrappers = []any{}
 	type x struct{}

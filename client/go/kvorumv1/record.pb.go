@@ -652,7 +652,7 @@ func (x BalanceOutcome_Result) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use BalanceOutcome_Result.Descriptor instead.
 func (BalanceOutcome_Result) EnumDescriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{48, 0}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{49, 0}
 }
 
 // The record format of the log, of fetches and of broker streams, which all use the same bytes.
@@ -3436,13 +3436,15 @@ func (x *ProducerIdsRecord) GetNextProducerId() int64 {
 // Records that the preceding records of this batch applied a mutation with a request_id. A retry
 // receives `reply` and is not applied again.
 type CompletedRequestRecord struct {
-	state       protoimpl.MessageState `protogen:"open.v1"`
-	RequestId   []byte                 `protobuf:"bytes,1,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`        // 16 bytes, the client's
-	BodyHash    uint64                 `protobuf:"fixed64,2,opt,name=body_hash,json=bodyHash,proto3" json:"body_hash,omitempty"`         // of the request without its wait options; a retry must match
-	Reply       []byte                 `protobuf:"bytes,3,opt,name=reply,proto3" json:"reply,omitempty"`                                 // the response without its header
-	Offset      int64                  `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`                              // of this record
-	CompletedMs int64                  `protobuf:"varint,5,opt,name=completed_ms,json=completedMs,proto3" json:"completed_ms,omitempty"` // the leader's wall clock, Unix milliseconds
-	Epoch       int32                  `protobuf:"varint,6,opt,name=epoch,proto3" json:"epoch,omitempty"`                                // of this record
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	RequestId []byte                 `protobuf:"bytes,1,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"` // 16 bytes, the client's
+	// The hash of the request without its wait options, which a retry must match. Its bits are inverted
+	// if `reply` is an error, so a controller that predates StoredError refuses the request's id.
+	BodyHash    uint64 `protobuf:"fixed64,2,opt,name=body_hash,json=bodyHash,proto3" json:"body_hash,omitempty"`
+	Reply       []byte `protobuf:"bytes,3,opt,name=reply,proto3" json:"reply,omitempty"`                                 // the response without its header, or a StoredError
+	Offset      int64  `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`                              // of this record
+	CompletedMs int64  `protobuf:"varint,5,opt,name=completed_ms,json=completedMs,proto3" json:"completed_ms,omitempty"` // the leader's wall clock, Unix milliseconds
+	Epoch       int32  `protobuf:"varint,6,opt,name=epoch,proto3" json:"epoch,omitempty"`                                // of this record
 	// From metadata.version 6, the id belongs to this principal. If it is empty, the id matches every
 	// caller. Lowering metadata.version below 6 clears this field and `address`.
 	Principal     string `protobuf:"bytes,7,opt,name=principal,proto3" json:"principal,omitempty"`
@@ -3537,6 +3539,67 @@ func (x *CompletedRequestRecord) GetAddress() string {
 	return ""
 }
 
+// The error that a retry was answered with; see CompletedRequestRecord.
+type StoredError struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Reason        string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"` // a name of ErrorReason
+	Message       []byte                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	Facts         map[string]string      `protobuf:"bytes,3,rep,name=facts,proto3" json:"facts,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StoredError) Reset() {
+	*x = StoredError{}
+	mi := &file_kvorum_v1_record_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StoredError) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StoredError) ProtoMessage() {}
+
+func (x *StoredError) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_record_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StoredError.ProtoReflect.Descriptor instead.
+func (*StoredError) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *StoredError) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *StoredError) GetMessage() []byte {
+	if x != nil {
+		return x.Message
+	}
+	return nil
+}
+
+func (x *StoredError) GetFacts() map[string]string {
+	if x != nil {
+		return x.Facts
+	}
+	return nil
+}
+
 // Expires the completed requests below `below_offset`, so their ids can be used again.
 type ExpireRequestsRecord struct {
 	state         protoimpl.MessageState           `protogen:"open.v1"`
@@ -3548,7 +3611,7 @@ type ExpireRequestsRecord struct {
 
 func (x *ExpireRequestsRecord) Reset() {
 	*x = ExpireRequestsRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[30]
+	mi := &file_kvorum_v1_record_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3560,7 +3623,7 @@ func (x *ExpireRequestsRecord) String() string {
 func (*ExpireRequestsRecord) ProtoMessage() {}
 
 func (x *ExpireRequestsRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[30]
+	mi := &file_kvorum_v1_record_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3573,7 +3636,7 @@ func (x *ExpireRequestsRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireRequestsRecord.ProtoReflect.Descriptor instead.
 func (*ExpireRequestsRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{30}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ExpireRequestsRecord) GetBelowOffset() int64 {
@@ -3603,7 +3666,7 @@ type WriteReasonRecord struct {
 
 func (x *WriteReasonRecord) Reset() {
 	*x = WriteReasonRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[31]
+	mi := &file_kvorum_v1_record_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3615,7 +3678,7 @@ func (x *WriteReasonRecord) String() string {
 func (*WriteReasonRecord) ProtoMessage() {}
 
 func (x *WriteReasonRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[31]
+	mi := &file_kvorum_v1_record_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3628,7 +3691,7 @@ func (x *WriteReasonRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteReasonRecord.ProtoReflect.Descriptor instead.
 func (*WriteReasonRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{31}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *WriteReasonRecord) GetReason() string {
@@ -3670,7 +3733,7 @@ type SessionRecord struct {
 
 func (x *SessionRecord) Reset() {
 	*x = SessionRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[32]
+	mi := &file_kvorum_v1_record_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3682,7 +3745,7 @@ func (x *SessionRecord) String() string {
 func (*SessionRecord) ProtoMessage() {}
 
 func (x *SessionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[32]
+	mi := &file_kvorum_v1_record_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3695,7 +3758,7 @@ func (x *SessionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionRecord.ProtoReflect.Descriptor instead.
 func (*SessionRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{32}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *SessionRecord) GetSessionId() string {
@@ -3764,7 +3827,7 @@ type RemoveSessionRecord struct {
 
 func (x *RemoveSessionRecord) Reset() {
 	*x = RemoveSessionRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[33]
+	mi := &file_kvorum_v1_record_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3776,7 +3839,7 @@ func (x *RemoveSessionRecord) String() string {
 func (*RemoveSessionRecord) ProtoMessage() {}
 
 func (x *RemoveSessionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[33]
+	mi := &file_kvorum_v1_record_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3789,7 +3852,7 @@ func (x *RemoveSessionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveSessionRecord.ProtoReflect.Descriptor instead.
 func (*RemoveSessionRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{33}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RemoveSessionRecord) GetSessionId() string {
@@ -3810,7 +3873,7 @@ type LockNumberRecord struct {
 
 func (x *LockNumberRecord) Reset() {
 	*x = LockNumberRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[34]
+	mi := &file_kvorum_v1_record_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3822,7 +3885,7 @@ func (x *LockNumberRecord) String() string {
 func (*LockNumberRecord) ProtoMessage() {}
 
 func (x *LockNumberRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[34]
+	mi := &file_kvorum_v1_record_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3835,7 +3898,7 @@ func (x *LockNumberRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockNumberRecord.ProtoReflect.Descriptor instead.
 func (*LockNumberRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{34}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *LockNumberRecord) GetLockNumber() int64 {
@@ -3871,7 +3934,7 @@ type LeaseRecord struct {
 
 func (x *LeaseRecord) Reset() {
 	*x = LeaseRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[35]
+	mi := &file_kvorum_v1_record_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3883,7 +3946,7 @@ func (x *LeaseRecord) String() string {
 func (*LeaseRecord) ProtoMessage() {}
 
 func (x *LeaseRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[35]
+	mi := &file_kvorum_v1_record_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3896,7 +3959,7 @@ func (x *LeaseRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseRecord.ProtoReflect.Descriptor instead.
 func (*LeaseRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{35}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *LeaseRecord) GetBrokerId() int32 {
@@ -3972,7 +4035,7 @@ type RemoveLeaseRecord struct {
 
 func (x *RemoveLeaseRecord) Reset() {
 	*x = RemoveLeaseRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[36]
+	mi := &file_kvorum_v1_record_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3984,7 +4047,7 @@ func (x *RemoveLeaseRecord) String() string {
 func (*RemoveLeaseRecord) ProtoMessage() {}
 
 func (x *RemoveLeaseRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[36]
+	mi := &file_kvorum_v1_record_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3997,7 +4060,7 @@ func (x *RemoveLeaseRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveLeaseRecord.ProtoReflect.Descriptor instead.
 func (*RemoveLeaseRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{36}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RemoveLeaseRecord) GetBrokerEpoch() int64 {
@@ -4019,7 +4082,7 @@ type ClaimsRecord struct {
 
 func (x *ClaimsRecord) Reset() {
 	*x = ClaimsRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[37]
+	mi := &file_kvorum_v1_record_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4031,7 +4094,7 @@ func (x *ClaimsRecord) String() string {
 func (*ClaimsRecord) ProtoMessage() {}
 
 func (x *ClaimsRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[37]
+	mi := &file_kvorum_v1_record_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4044,7 +4107,7 @@ func (x *ClaimsRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimsRecord.ProtoReflect.Descriptor instead.
 func (*ClaimsRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{37}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ClaimsRecord) GetBrokerEpoch() int64 {
@@ -4079,7 +4142,7 @@ type ClaimGenerationRecord struct {
 
 func (x *ClaimGenerationRecord) Reset() {
 	*x = ClaimGenerationRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[38]
+	mi := &file_kvorum_v1_record_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4091,7 +4154,7 @@ func (x *ClaimGenerationRecord) String() string {
 func (*ClaimGenerationRecord) ProtoMessage() {}
 
 func (x *ClaimGenerationRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[38]
+	mi := &file_kvorum_v1_record_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4104,7 +4167,7 @@ func (x *ClaimGenerationRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimGenerationRecord.ProtoReflect.Descriptor instead.
 func (*ClaimGenerationRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{38}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ClaimGenerationRecord) GetGeneration() uint64 {
@@ -4144,7 +4207,7 @@ type KafkaClusterRecord struct {
 
 func (x *KafkaClusterRecord) Reset() {
 	*x = KafkaClusterRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[39]
+	mi := &file_kvorum_v1_record_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4156,7 +4219,7 @@ func (x *KafkaClusterRecord) String() string {
 func (*KafkaClusterRecord) ProtoMessage() {}
 
 func (x *KafkaClusterRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[39]
+	mi := &file_kvorum_v1_record_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4169,7 +4232,7 @@ func (x *KafkaClusterRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KafkaClusterRecord.ProtoReflect.Descriptor instead.
 func (*KafkaClusterRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{39}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *KafkaClusterRecord) GetGeneration() uint64 {
@@ -4249,7 +4312,7 @@ type KafkaHistoryRecord struct {
 
 func (x *KafkaHistoryRecord) Reset() {
 	*x = KafkaHistoryRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[40]
+	mi := &file_kvorum_v1_record_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4261,7 +4324,7 @@ func (x *KafkaHistoryRecord) String() string {
 func (*KafkaHistoryRecord) ProtoMessage() {}
 
 func (x *KafkaHistoryRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[40]
+	mi := &file_kvorum_v1_record_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4274,7 +4337,7 @@ func (x *KafkaHistoryRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KafkaHistoryRecord.ProtoReflect.Descriptor instead.
 func (*KafkaHistoryRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{40}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *KafkaHistoryRecord) GetEpochs() []*EpochSpan {
@@ -4311,7 +4374,7 @@ type KafkaVoter struct {
 
 func (x *KafkaVoter) Reset() {
 	*x = KafkaVoter{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[41]
+	mi := &file_kvorum_v1_record_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4323,7 +4386,7 @@ func (x *KafkaVoter) String() string {
 func (*KafkaVoter) ProtoMessage() {}
 
 func (x *KafkaVoter) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[41]
+	mi := &file_kvorum_v1_record_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4336,7 +4399,7 @@ func (x *KafkaVoter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KafkaVoter.ProtoReflect.Descriptor instead.
 func (*KafkaVoter) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{41}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *KafkaVoter) GetNodeId() int32 {
@@ -4379,7 +4442,7 @@ type KafkaQuorumRecord struct {
 
 func (x *KafkaQuorumRecord) Reset() {
 	*x = KafkaQuorumRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[42]
+	mi := &file_kvorum_v1_record_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4391,7 +4454,7 @@ func (x *KafkaQuorumRecord) String() string {
 func (*KafkaQuorumRecord) ProtoMessage() {}
 
 func (x *KafkaQuorumRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[42]
+	mi := &file_kvorum_v1_record_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4404,7 +4467,7 @@ func (x *KafkaQuorumRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KafkaQuorumRecord.ProtoReflect.Descriptor instead.
 func (*KafkaQuorumRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{42}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *KafkaQuorumRecord) GetListenerName() string {
@@ -4443,7 +4506,7 @@ type TopicPolicyRecord struct {
 
 func (x *TopicPolicyRecord) Reset() {
 	*x = TopicPolicyRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[43]
+	mi := &file_kvorum_v1_record_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4455,7 +4518,7 @@ func (x *TopicPolicyRecord) String() string {
 func (*TopicPolicyRecord) ProtoMessage() {}
 
 func (x *TopicPolicyRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[43]
+	mi := &file_kvorum_v1_record_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4468,7 +4531,7 @@ func (x *TopicPolicyRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopicPolicyRecord.ProtoReflect.Descriptor instead.
 func (*TopicPolicyRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{43}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *TopicPolicyRecord) GetName() string {
@@ -4564,7 +4627,7 @@ type RemoveTopicPolicyRecord struct {
 
 func (x *RemoveTopicPolicyRecord) Reset() {
 	*x = RemoveTopicPolicyRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[44]
+	mi := &file_kvorum_v1_record_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4576,7 +4639,7 @@ func (x *RemoveTopicPolicyRecord) String() string {
 func (*RemoveTopicPolicyRecord) ProtoMessage() {}
 
 func (x *RemoveTopicPolicyRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[44]
+	mi := &file_kvorum_v1_record_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4589,7 +4652,7 @@ func (x *RemoveTopicPolicyRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveTopicPolicyRecord.ProtoReflect.Descriptor instead.
 func (*RemoveTopicPolicyRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{44}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RemoveTopicPolicyRecord) GetName() string {
@@ -4610,7 +4673,7 @@ type StalledBrokersRecord struct {
 
 func (x *StalledBrokersRecord) Reset() {
 	*x = StalledBrokersRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[45]
+	mi := &file_kvorum_v1_record_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4622,7 +4685,7 @@ func (x *StalledBrokersRecord) String() string {
 func (*StalledBrokersRecord) ProtoMessage() {}
 
 func (x *StalledBrokersRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[45]
+	mi := &file_kvorum_v1_record_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4635,7 +4698,7 @@ func (x *StalledBrokersRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StalledBrokersRecord.ProtoReflect.Descriptor instead.
 func (*StalledBrokersRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{45}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *StalledBrokersRecord) GetBrokers() []*StalledBrokersRecord_StalledBroker {
@@ -4658,7 +4721,7 @@ type BalanceConsent struct {
 
 func (x *BalanceConsent) Reset() {
 	*x = BalanceConsent{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[46]
+	mi := &file_kvorum_v1_record_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4670,7 +4733,7 @@ func (x *BalanceConsent) String() string {
 func (*BalanceConsent) ProtoMessage() {}
 
 func (x *BalanceConsent) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[46]
+	mi := &file_kvorum_v1_record_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4683,7 +4746,7 @@ func (x *BalanceConsent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceConsent.ProtoReflect.Descriptor instead.
 func (*BalanceConsent) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{46}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *BalanceConsent) GetByCount() bool {
@@ -4714,7 +4777,7 @@ type BalanceSettings struct {
 
 func (x *BalanceSettings) Reset() {
 	*x = BalanceSettings{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[47]
+	mi := &file_kvorum_v1_record_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4726,7 +4789,7 @@ func (x *BalanceSettings) String() string {
 func (*BalanceSettings) ProtoMessage() {}
 
 func (x *BalanceSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[47]
+	mi := &file_kvorum_v1_record_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4739,7 +4802,7 @@ func (x *BalanceSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceSettings.ProtoReflect.Descriptor instead.
 func (*BalanceSettings) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{47}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *BalanceSettings) GetRateBytesPerSecond() int64 {
@@ -4789,7 +4852,7 @@ type BalanceOutcome struct {
 
 func (x *BalanceOutcome) Reset() {
 	*x = BalanceOutcome{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[48]
+	mi := &file_kvorum_v1_record_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4801,7 +4864,7 @@ func (x *BalanceOutcome) String() string {
 func (*BalanceOutcome) ProtoMessage() {}
 
 func (x *BalanceOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[48]
+	mi := &file_kvorum_v1_record_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4814,7 +4877,7 @@ func (x *BalanceOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceOutcome.ProtoReflect.Descriptor instead.
 func (*BalanceOutcome) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{48}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *BalanceOutcome) GetResult() BalanceOutcome_Result {
@@ -4860,7 +4923,7 @@ type BalanceRecord struct {
 
 func (x *BalanceRecord) Reset() {
 	*x = BalanceRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[49]
+	mi := &file_kvorum_v1_record_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4872,7 +4935,7 @@ func (x *BalanceRecord) String() string {
 func (*BalanceRecord) ProtoMessage() {}
 
 func (x *BalanceRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[49]
+	mi := &file_kvorum_v1_record_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4885,7 +4948,7 @@ func (x *BalanceRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceRecord.ProtoReflect.Descriptor instead.
 func (*BalanceRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{49}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *BalanceRecord) GetGeneration() uint64 {
@@ -4978,7 +5041,7 @@ type ExpireRequestsRecord_Eviction struct {
 
 func (x *ExpireRequestsRecord_Eviction) Reset() {
 	*x = ExpireRequestsRecord_Eviction{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[50]
+	mi := &file_kvorum_v1_record_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4990,7 +5053,7 @@ func (x *ExpireRequestsRecord_Eviction) String() string {
 func (*ExpireRequestsRecord_Eviction) ProtoMessage() {}
 
 func (x *ExpireRequestsRecord_Eviction) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[50]
+	mi := &file_kvorum_v1_record_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5003,7 +5066,7 @@ func (x *ExpireRequestsRecord_Eviction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireRequestsRecord_Eviction.ProtoReflect.Descriptor instead.
 func (*ExpireRequestsRecord_Eviction) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{30, 0}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{31, 0}
 }
 
 func (x *ExpireRequestsRecord_Eviction) GetHolder() uint64 {
@@ -5039,7 +5102,7 @@ type ClaimsRecord_Grants struct {
 
 func (x *ClaimsRecord_Grants) Reset() {
 	*x = ClaimsRecord_Grants{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[51]
+	mi := &file_kvorum_v1_record_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5051,7 +5114,7 @@ func (x *ClaimsRecord_Grants) String() string {
 func (*ClaimsRecord_Grants) ProtoMessage() {}
 
 func (x *ClaimsRecord_Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[51]
+	mi := &file_kvorum_v1_record_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5064,7 +5127,7 @@ func (x *ClaimsRecord_Grants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimsRecord_Grants.ProtoReflect.Descriptor instead.
 func (*ClaimsRecord_Grants) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{37, 0}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{38, 0}
 }
 
 func (x *ClaimsRecord_Grants) GetTopicName() string {
@@ -5108,7 +5171,7 @@ type KafkaHistoryRecord_Refusal struct {
 
 func (x *KafkaHistoryRecord_Refusal) Reset() {
 	*x = KafkaHistoryRecord_Refusal{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[52]
+	mi := &file_kvorum_v1_record_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5120,7 +5183,7 @@ func (x *KafkaHistoryRecord_Refusal) String() string {
 func (*KafkaHistoryRecord_Refusal) ProtoMessage() {}
 
 func (x *KafkaHistoryRecord_Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[52]
+	mi := &file_kvorum_v1_record_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5133,7 +5196,7 @@ func (x *KafkaHistoryRecord_Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KafkaHistoryRecord_Refusal.ProtoReflect.Descriptor instead.
 func (*KafkaHistoryRecord_Refusal) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{40, 0}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{41, 0}
 }
 
 func (x *KafkaHistoryRecord_Refusal) GetBrokerId() int32 {
@@ -5177,7 +5240,7 @@ type TopicPolicyRecord_ConfigRule struct {
 
 func (x *TopicPolicyRecord_ConfigRule) Reset() {
 	*x = TopicPolicyRecord_ConfigRule{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[53]
+	mi := &file_kvorum_v1_record_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5189,7 +5252,7 @@ func (x *TopicPolicyRecord_ConfigRule) String() string {
 func (*TopicPolicyRecord_ConfigRule) ProtoMessage() {}
 
 func (x *TopicPolicyRecord_ConfigRule) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[53]
+	mi := &file_kvorum_v1_record_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5202,7 +5265,7 @@ func (x *TopicPolicyRecord_ConfigRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopicPolicyRecord_ConfigRule.ProtoReflect.Descriptor instead.
 func (*TopicPolicyRecord_ConfigRule) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{43, 0}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{44, 0}
 }
 
 func (x *TopicPolicyRecord_ConfigRule) GetName() string {
@@ -5243,7 +5306,7 @@ type StalledBrokersRecord_StalledBroker struct {
 
 func (x *StalledBrokersRecord_StalledBroker) Reset() {
 	*x = StalledBrokersRecord_StalledBroker{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[54]
+	mi := &file_kvorum_v1_record_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5255,7 +5318,7 @@ func (x *StalledBrokersRecord_StalledBroker) String() string {
 func (*StalledBrokersRecord_StalledBroker) ProtoMessage() {}
 
 func (x *StalledBrokersRecord_StalledBroker) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[54]
+	mi := &file_kvorum_v1_record_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5268,7 +5331,7 @@ func (x *StalledBrokersRecord_StalledBroker) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use StalledBrokersRecord_StalledBroker.ProtoReflect.Descriptor instead.
 func (*StalledBrokersRecord_StalledBroker) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{45, 0}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{46, 0}
 }
 
 func (x *StalledBrokersRecord_StalledBroker) GetBrokerId() int32 {
@@ -5294,7 +5357,7 @@ type BalanceSettings_Topics struct {
 
 func (x *BalanceSettings_Topics) Reset() {
 	*x = BalanceSettings_Topics{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[55]
+	mi := &file_kvorum_v1_record_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5306,7 +5369,7 @@ func (x *BalanceSettings_Topics) String() string {
 func (*BalanceSettings_Topics) ProtoMessage() {}
 
 func (x *BalanceSettings_Topics) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[55]
+	mi := &file_kvorum_v1_record_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5319,7 +5382,7 @@ func (x *BalanceSettings_Topics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceSettings_Topics.ProtoReflect.Descriptor instead.
 func (*BalanceSettings_Topics) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{47, 0}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{48, 0}
 }
 
 func (x *BalanceSettings_Topics) GetPatterns() []string {
@@ -5339,7 +5402,7 @@ type BalanceRecord_Removal struct {
 
 func (x *BalanceRecord_Removal) Reset() {
 	*x = BalanceRecord_Removal{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[56]
+	mi := &file_kvorum_v1_record_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5351,7 +5414,7 @@ func (x *BalanceRecord_Removal) String() string {
 func (*BalanceRecord_Removal) ProtoMessage() {}
 
 func (x *BalanceRecord_Removal) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[56]
+	mi := &file_kvorum_v1_record_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5364,7 +5427,7 @@ func (x *BalanceRecord_Removal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceRecord_Removal.ProtoReflect.Descriptor instead.
 func (*BalanceRecord_Removal) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{49, 0}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{50, 0}
 }
 
 func (x *BalanceRecord_Removal) GetBrokerId() int32 {
@@ -5392,7 +5455,7 @@ type BalanceRecord_Factor struct {
 
 func (x *BalanceRecord_Factor) Reset() {
 	*x = BalanceRecord_Factor{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[57]
+	mi := &file_kvorum_v1_record_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5404,7 +5467,7 @@ func (x *BalanceRecord_Factor) String() string {
 func (*BalanceRecord_Factor) ProtoMessage() {}
 
 func (x *BalanceRecord_Factor) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[57]
+	mi := &file_kvorum_v1_record_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5417,7 +5480,7 @@ func (x *BalanceRecord_Factor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceRecord_Factor.ProtoReflect.Descriptor instead.
 func (*BalanceRecord_Factor) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{49, 1}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{50, 1}
 }
 
 func (x *BalanceRecord_Factor) GetTopicId() []byte {
@@ -5465,7 +5528,7 @@ type BalanceRecord_Move struct {
 
 func (x *BalanceRecord_Move) Reset() {
 	*x = BalanceRecord_Move{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[58]
+	mi := &file_kvorum_v1_record_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5477,7 +5540,7 @@ func (x *BalanceRecord_Move) String() string {
 func (*BalanceRecord_Move) ProtoMessage() {}
 
 func (x *BalanceRecord_Move) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[58]
+	mi := &file_kvorum_v1_record_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5490,7 +5553,7 @@ func (x *BalanceRecord_Move) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceRecord_Move.ProtoReflect.Descriptor instead.
 func (*BalanceRecord_Move) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{49, 2}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{50, 2}
 }
 
 func (x *BalanceRecord_Move) GetTopicId() []byte {
@@ -5824,7 +5887,15 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\fcompleted_ms\x18\x05 \x01(\x03R\vcompletedMs\x12\x14\n" +
 	"\x05epoch\x18\x06 \x01(\x05R\x05epoch\x12\x1c\n" +
 	"\tprincipal\x18\a \x01(\tR\tprincipal\x12\x18\n" +
-	"\aaddress\x18\b \x01(\tR\aaddress\"\xeb\x01\n" +
+	"\aaddress\x18\b \x01(\tR\aaddress\"\xb2\x01\n" +
+	"\vStoredError\x12\x16\n" +
+	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\fR\amessage\x127\n" +
+	"\x05facts\x18\x03 \x03(\v2!.kvorum.v1.StoredError.FactsEntryR\x05facts\x1a8\n" +
+	"\n" +
+	"FactsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xeb\x01\n" +
 	"\x14ExpireRequestsRecord\x12!\n" +
 	"\fbelow_offset\x18\x01 \x01(\x03R\vbelowOffset\x12F\n" +
 	"\tevictions\x18\x02 \x03(\v2(.kvorum.v1.ExpireRequestsRecord.EvictionR\tevictions\x1ah\n" +
@@ -6083,7 +6154,7 @@ func file_kvorum_v1_record_proto_rawDescGZIP() []byte {
 }
 
 var file_kvorum_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
-var file_kvorum_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 59)
+var file_kvorum_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 61)
 var file_kvorum_v1_record_proto_goTypes = []any{
 	(LeaderRecoveryState)(0),                   // 0: kvorum.v1.LeaderRecoveryState
 	(ConfigResourceType)(0),                    // 1: kvorum.v1.ConfigResourceType
@@ -6126,39 +6197,41 @@ var file_kvorum_v1_record_proto_goTypes = []any{
 	(*FeatureLevelRecord)(nil),                 // 38: kvorum.v1.FeatureLevelRecord
 	(*ProducerIdsRecord)(nil),                  // 39: kvorum.v1.ProducerIdsRecord
 	(*CompletedRequestRecord)(nil),             // 40: kvorum.v1.CompletedRequestRecord
-	(*ExpireRequestsRecord)(nil),               // 41: kvorum.v1.ExpireRequestsRecord
-	(*WriteReasonRecord)(nil),                  // 42: kvorum.v1.WriteReasonRecord
-	(*SessionRecord)(nil),                      // 43: kvorum.v1.SessionRecord
-	(*RemoveSessionRecord)(nil),                // 44: kvorum.v1.RemoveSessionRecord
-	(*LockNumberRecord)(nil),                   // 45: kvorum.v1.LockNumberRecord
-	(*LeaseRecord)(nil),                        // 46: kvorum.v1.LeaseRecord
-	(*RemoveLeaseRecord)(nil),                  // 47: kvorum.v1.RemoveLeaseRecord
-	(*ClaimsRecord)(nil),                       // 48: kvorum.v1.ClaimsRecord
-	(*ClaimGenerationRecord)(nil),              // 49: kvorum.v1.ClaimGenerationRecord
-	(*KafkaClusterRecord)(nil),                 // 50: kvorum.v1.KafkaClusterRecord
-	(*KafkaHistoryRecord)(nil),                 // 51: kvorum.v1.KafkaHistoryRecord
-	(*KafkaVoter)(nil),                         // 52: kvorum.v1.KafkaVoter
-	(*KafkaQuorumRecord)(nil),                  // 53: kvorum.v1.KafkaQuorumRecord
-	(*TopicPolicyRecord)(nil),                  // 54: kvorum.v1.TopicPolicyRecord
-	(*RemoveTopicPolicyRecord)(nil),            // 55: kvorum.v1.RemoveTopicPolicyRecord
-	(*StalledBrokersRecord)(nil),               // 56: kvorum.v1.StalledBrokersRecord
-	(*BalanceConsent)(nil),                     // 57: kvorum.v1.BalanceConsent
-	(*BalanceSettings)(nil),                    // 58: kvorum.v1.BalanceSettings
-	(*BalanceOutcome)(nil),                     // 59: kvorum.v1.BalanceOutcome
-	(*BalanceRecord)(nil),                      // 60: kvorum.v1.BalanceRecord
-	(*ExpireRequestsRecord_Eviction)(nil),      // 61: kvorum.v1.ExpireRequestsRecord.Eviction
-	(*ClaimsRecord_Grants)(nil),                // 62: kvorum.v1.ClaimsRecord.Grants
-	(*KafkaHistoryRecord_Refusal)(nil),         // 63: kvorum.v1.KafkaHistoryRecord.Refusal
-	(*TopicPolicyRecord_ConfigRule)(nil),       // 64: kvorum.v1.TopicPolicyRecord.ConfigRule
-	(*StalledBrokersRecord_StalledBroker)(nil), // 65: kvorum.v1.StalledBrokersRecord.StalledBroker
-	(*BalanceSettings_Topics)(nil),             // 66: kvorum.v1.BalanceSettings.Topics
-	(*BalanceRecord_Removal)(nil),              // 67: kvorum.v1.BalanceRecord.Removal
-	(*BalanceRecord_Factor)(nil),               // 68: kvorum.v1.BalanceRecord.Factor
-	(*BalanceRecord_Move)(nil),                 // 69: kvorum.v1.BalanceRecord.Move
-	(*Endpoint)(nil),                           // 70: kvorum.v1.Endpoint
-	(*SupportedFeature)(nil),                   // 71: kvorum.v1.SupportedFeature
-	(*EntryOwner)(nil),                         // 72: kvorum.v1.EntryOwner
-	(*EpochSpan)(nil),                          // 73: kvorum.v1.EpochSpan
+	(*StoredError)(nil),                        // 41: kvorum.v1.StoredError
+	(*ExpireRequestsRecord)(nil),               // 42: kvorum.v1.ExpireRequestsRecord
+	(*WriteReasonRecord)(nil),                  // 43: kvorum.v1.WriteReasonRecord
+	(*SessionRecord)(nil),                      // 44: kvorum.v1.SessionRecord
+	(*RemoveSessionRecord)(nil),                // 45: kvorum.v1.RemoveSessionRecord
+	(*LockNumberRecord)(nil),                   // 46: kvorum.v1.LockNumberRecord
+	(*LeaseRecord)(nil),                        // 47: kvorum.v1.LeaseRecord
+	(*RemoveLeaseRecord)(nil),                  // 48: kvorum.v1.RemoveLeaseRecord
+	(*ClaimsRecord)(nil),                       // 49: kvorum.v1.ClaimsRecord
+	(*ClaimGenerationRecord)(nil),              // 50: kvorum.v1.ClaimGenerationRecord
+	(*KafkaClusterRecord)(nil),                 // 51: kvorum.v1.KafkaClusterRecord
+	(*KafkaHistoryRecord)(nil),                 // 52: kvorum.v1.KafkaHistoryRecord
+	(*KafkaVoter)(nil),                         // 53: kvorum.v1.KafkaVoter
+	(*KafkaQuorumRecord)(nil),                  // 54: kvorum.v1.KafkaQuorumRecord
+	(*TopicPolicyRecord)(nil),                  // 55: kvorum.v1.TopicPolicyRecord
+	(*RemoveTopicPolicyRecord)(nil),            // 56: kvorum.v1.RemoveTopicPolicyRecord
+	(*StalledBrokersRecord)(nil),               // 57: kvorum.v1.StalledBrokersRecord
+	(*BalanceConsent)(nil),                     // 58: kvorum.v1.BalanceConsent
+	(*BalanceSettings)(nil),                    // 59: kvorum.v1.BalanceSettings
+	(*BalanceOutcome)(nil),                     // 60: kvorum.v1.BalanceOutcome
+	(*BalanceRecord)(nil),                      // 61: kvorum.v1.BalanceRecord
+	nil,                                        // 62: kvorum.v1.StoredError.FactsEntry
+	(*ExpireRequestsRecord_Eviction)(nil),      // 63: kvorum.v1.ExpireRequestsRecord.Eviction
+	(*ClaimsRecord_Grants)(nil),                // 64: kvorum.v1.ClaimsRecord.Grants
+	(*KafkaHistoryRecord_Refusal)(nil),         // 65: kvorum.v1.KafkaHistoryRecord.Refusal
+	(*TopicPolicyRecord_ConfigRule)(nil),       // 66: kvorum.v1.TopicPolicyRecord.ConfigRule
+	(*StalledBrokersRecord_StalledBroker)(nil), // 67: kvorum.v1.StalledBrokersRecord.StalledBroker
+	(*BalanceSettings_Topics)(nil),             // 68: kvorum.v1.BalanceSettings.Topics
+	(*BalanceRecord_Removal)(nil),              // 69: kvorum.v1.BalanceRecord.Removal
+	(*BalanceRecord_Factor)(nil),               // 70: kvorum.v1.BalanceRecord.Factor
+	(*BalanceRecord_Move)(nil),                 // 71: kvorum.v1.BalanceRecord.Move
+	(*Endpoint)(nil),                           // 72: kvorum.v1.Endpoint
+	(*SupportedFeature)(nil),                   // 73: kvorum.v1.SupportedFeature
+	(*EntryOwner)(nil),                         // 74: kvorum.v1.EntryOwner
+	(*EpochSpan)(nil),                          // 75: kvorum.v1.EpochSpan
 }
 var file_kvorum_v1_record_proto_depIdxs = []int32{
 	13, // 0: kvorum.v1.MetadataRecord.no_op:type_name -> kvorum.v1.NoOpRecord
@@ -6182,35 +6255,35 @@ var file_kvorum_v1_record_proto_depIdxs = []int32{
 	38, // 18: kvorum.v1.MetadataRecord.feature_level:type_name -> kvorum.v1.FeatureLevelRecord
 	39, // 19: kvorum.v1.MetadataRecord.producer_ids:type_name -> kvorum.v1.ProducerIdsRecord
 	40, // 20: kvorum.v1.MetadataRecord.completed_request:type_name -> kvorum.v1.CompletedRequestRecord
-	41, // 21: kvorum.v1.MetadataRecord.expire_requests:type_name -> kvorum.v1.ExpireRequestsRecord
-	42, // 22: kvorum.v1.MetadataRecord.write_reason:type_name -> kvorum.v1.WriteReasonRecord
-	43, // 23: kvorum.v1.MetadataRecord.session:type_name -> kvorum.v1.SessionRecord
-	44, // 24: kvorum.v1.MetadataRecord.remove_session:type_name -> kvorum.v1.RemoveSessionRecord
-	45, // 25: kvorum.v1.MetadataRecord.lock_number:type_name -> kvorum.v1.LockNumberRecord
-	50, // 26: kvorum.v1.MetadataRecord.kafka_cluster:type_name -> kvorum.v1.KafkaClusterRecord
-	53, // 27: kvorum.v1.MetadataRecord.kafka_quorum:type_name -> kvorum.v1.KafkaQuorumRecord
+	42, // 21: kvorum.v1.MetadataRecord.expire_requests:type_name -> kvorum.v1.ExpireRequestsRecord
+	43, // 22: kvorum.v1.MetadataRecord.write_reason:type_name -> kvorum.v1.WriteReasonRecord
+	44, // 23: kvorum.v1.MetadataRecord.session:type_name -> kvorum.v1.SessionRecord
+	45, // 24: kvorum.v1.MetadataRecord.remove_session:type_name -> kvorum.v1.RemoveSessionRecord
+	46, // 25: kvorum.v1.MetadataRecord.lock_number:type_name -> kvorum.v1.LockNumberRecord
+	51, // 26: kvorum.v1.MetadataRecord.kafka_cluster:type_name -> kvorum.v1.KafkaClusterRecord
+	54, // 27: kvorum.v1.MetadataRecord.kafka_quorum:type_name -> kvorum.v1.KafkaQuorumRecord
 	34, // 28: kvorum.v1.MetadataRecord.block:type_name -> kvorum.v1.BlockRecord
 	35, // 29: kvorum.v1.MetadataRecord.remove_block:type_name -> kvorum.v1.RemoveBlockRecord
-	54, // 30: kvorum.v1.MetadataRecord.topic_policy:type_name -> kvorum.v1.TopicPolicyRecord
-	55, // 31: kvorum.v1.MetadataRecord.remove_topic_policy:type_name -> kvorum.v1.RemoveTopicPolicyRecord
-	56, // 32: kvorum.v1.MetadataRecord.stalled_brokers:type_name -> kvorum.v1.StalledBrokersRecord
-	60, // 33: kvorum.v1.MetadataRecord.balance:type_name -> kvorum.v1.BalanceRecord
-	51, // 34: kvorum.v1.MetadataRecord.kafka_history:type_name -> kvorum.v1.KafkaHistoryRecord
-	46, // 35: kvorum.v1.MetadataRecord.lease:type_name -> kvorum.v1.LeaseRecord
-	47, // 36: kvorum.v1.MetadataRecord.remove_lease:type_name -> kvorum.v1.RemoveLeaseRecord
-	48, // 37: kvorum.v1.MetadataRecord.claims:type_name -> kvorum.v1.ClaimsRecord
-	49, // 38: kvorum.v1.MetadataRecord.claim_generation:type_name -> kvorum.v1.ClaimGenerationRecord
+	55, // 30: kvorum.v1.MetadataRecord.topic_policy:type_name -> kvorum.v1.TopicPolicyRecord
+	56, // 31: kvorum.v1.MetadataRecord.remove_topic_policy:type_name -> kvorum.v1.RemoveTopicPolicyRecord
+	57, // 32: kvorum.v1.MetadataRecord.stalled_brokers:type_name -> kvorum.v1.StalledBrokersRecord
+	61, // 33: kvorum.v1.MetadataRecord.balance:type_name -> kvorum.v1.BalanceRecord
+	52, // 34: kvorum.v1.MetadataRecord.kafka_history:type_name -> kvorum.v1.KafkaHistoryRecord
+	47, // 35: kvorum.v1.MetadataRecord.lease:type_name -> kvorum.v1.LeaseRecord
+	48, // 36: kvorum.v1.MetadataRecord.remove_lease:type_name -> kvorum.v1.RemoveLeaseRecord
+	49, // 37: kvorum.v1.MetadataRecord.claims:type_name -> kvorum.v1.ClaimsRecord
+	50, // 38: kvorum.v1.MetadataRecord.claim_generation:type_name -> kvorum.v1.ClaimGenerationRecord
 	24, // 39: kvorum.v1.MetadataRecord.expiry_clock:type_name -> kvorum.v1.ExpiryClockRecord
 	25, // 40: kvorum.v1.MetadataRecord.entry_limits:type_name -> kvorum.v1.EntryLimitsRecord
 	11, // 41: kvorum.v1.RecordBatchPayload.records:type_name -> kvorum.v1.MetadataRecord
 	11, // 42: kvorum.v1.RecordBatchPayload.private_records:type_name -> kvorum.v1.MetadataRecord
-	70, // 43: kvorum.v1.RegisterBrokerRecord.endpoints:type_name -> kvorum.v1.Endpoint
-	71, // 44: kvorum.v1.RegisterBrokerRecord.features:type_name -> kvorum.v1.SupportedFeature
+	72, // 43: kvorum.v1.RegisterBrokerRecord.endpoints:type_name -> kvorum.v1.Endpoint
+	73, // 44: kvorum.v1.RegisterBrokerRecord.features:type_name -> kvorum.v1.SupportedFeature
 	14, // 45: kvorum.v1.RegisterBrokerRecord.cordoned_log_dirs:type_name -> kvorum.v1.LogDirList
 	14, // 46: kvorum.v1.BrokerRegistrationChangeRecord.cordoned_log_dirs:type_name -> kvorum.v1.LogDirList
 	0,  // 47: kvorum.v1.PartitionRecord.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
 	0,  // 48: kvorum.v1.PartitionChangeRecord.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
-	72, // 49: kvorum.v1.EntryRecord.owner:type_name -> kvorum.v1.EntryOwner
+	74, // 49: kvorum.v1.EntryRecord.owner:type_name -> kvorum.v1.EntryOwner
 	9,  // 50: kvorum.v1.EntryLimitsRecord.scope:type_name -> kvorum.v1.EntryLimitsRecord.Scope
 	1,  // 51: kvorum.v1.ConfigRecord.resource_type:type_name -> kvorum.v1.ConfigResourceType
 	1,  // 52: kvorum.v1.RemoveConfigRecord.resource_type:type_name -> kvorum.v1.ConfigResourceType
@@ -6224,29 +6297,30 @@ var file_kvorum_v1_record_proto_depIdxs = []int32{
 	31, // 60: kvorum.v1.AccessControlEntryRecord.binding:type_name -> kvorum.v1.AclBinding
 	7,  // 61: kvorum.v1.UserScramCredentialRecord.mechanism:type_name -> kvorum.v1.ScramMechanism
 	7,  // 62: kvorum.v1.RemoveUserScramCredentialRecord.mechanism:type_name -> kvorum.v1.ScramMechanism
-	61, // 63: kvorum.v1.ExpireRequestsRecord.evictions:type_name -> kvorum.v1.ExpireRequestsRecord.Eviction
-	62, // 64: kvorum.v1.ClaimsRecord.grants:type_name -> kvorum.v1.ClaimsRecord.Grants
-	52, // 65: kvorum.v1.KafkaClusterRecord.kraft_voters:type_name -> kvorum.v1.KafkaVoter
-	73, // 66: kvorum.v1.KafkaHistoryRecord.epochs:type_name -> kvorum.v1.EpochSpan
-	63, // 67: kvorum.v1.KafkaHistoryRecord.refusals:type_name -> kvorum.v1.KafkaHistoryRecord.Refusal
-	52, // 68: kvorum.v1.KafkaQuorumRecord.voters:type_name -> kvorum.v1.KafkaVoter
-	64, // 69: kvorum.v1.TopicPolicyRecord.configs:type_name -> kvorum.v1.TopicPolicyRecord.ConfigRule
-	65, // 70: kvorum.v1.StalledBrokersRecord.brokers:type_name -> kvorum.v1.StalledBrokersRecord.StalledBroker
-	66, // 71: kvorum.v1.BalanceSettings.excluded_topics:type_name -> kvorum.v1.BalanceSettings.Topics
-	10, // 72: kvorum.v1.BalanceOutcome.result:type_name -> kvorum.v1.BalanceOutcome.Result
-	58, // 73: kvorum.v1.BalanceRecord.settings:type_name -> kvorum.v1.BalanceSettings
-	67, // 74: kvorum.v1.BalanceRecord.removals:type_name -> kvorum.v1.BalanceRecord.Removal
-	68, // 75: kvorum.v1.BalanceRecord.factors:type_name -> kvorum.v1.BalanceRecord.Factor
-	57, // 76: kvorum.v1.BalanceRecord.rebalance:type_name -> kvorum.v1.BalanceConsent
-	69, // 77: kvorum.v1.BalanceRecord.moves:type_name -> kvorum.v1.BalanceRecord.Move
-	59, // 78: kvorum.v1.BalanceRecord.outcome:type_name -> kvorum.v1.BalanceOutcome
-	57, // 79: kvorum.v1.BalanceRecord.Removal.consent:type_name -> kvorum.v1.BalanceConsent
-	57, // 80: kvorum.v1.BalanceRecord.Factor.consent:type_name -> kvorum.v1.BalanceConsent
-	81, // [81:81] is the sub-list for method output_type
-	81, // [81:81] is the sub-list for method input_type
-	81, // [81:81] is the sub-list for extension type_name
-	81, // [81:81] is the sub-list for extension extendee
-	0,  // [0:81] is the sub-list for field type_name
+	62, // 63: kvorum.v1.StoredError.facts:type_name -> kvorum.v1.StoredError.FactsEntry
+	63, // 64: kvorum.v1.ExpireRequestsRecord.evictions:type_name -> kvorum.v1.ExpireRequestsRecord.Eviction
+	64, // 65: kvorum.v1.ClaimsRecord.grants:type_name -> kvorum.v1.ClaimsRecord.Grants
+	53, // 66: kvorum.v1.KafkaClusterRecord.kraft_voters:type_name -> kvorum.v1.KafkaVoter
+	75, // 67: kvorum.v1.KafkaHistoryRecord.epochs:type_name -> kvorum.v1.EpochSpan
+	65, // 68: kvorum.v1.KafkaHistoryRecord.refusals:type_name -> kvorum.v1.KafkaHistoryRecord.Refusal
+	53, // 69: kvorum.v1.KafkaQuorumRecord.voters:type_name -> kvorum.v1.KafkaVoter
+	66, // 70: kvorum.v1.TopicPolicyRecord.configs:type_name -> kvorum.v1.TopicPolicyRecord.ConfigRule
+	67, // 71: kvorum.v1.StalledBrokersRecord.brokers:type_name -> kvorum.v1.StalledBrokersRecord.StalledBroker
+	68, // 72: kvorum.v1.BalanceSettings.excluded_topics:type_name -> kvorum.v1.BalanceSettings.Topics
+	10, // 73: kvorum.v1.BalanceOutcome.result:type_name -> kvorum.v1.BalanceOutcome.Result
+	59, // 74: kvorum.v1.BalanceRecord.settings:type_name -> kvorum.v1.BalanceSettings
+	69, // 75: kvorum.v1.BalanceRecord.removals:type_name -> kvorum.v1.BalanceRecord.Removal
+	70, // 76: kvorum.v1.BalanceRecord.factors:type_name -> kvorum.v1.BalanceRecord.Factor
+	58, // 77: kvorum.v1.BalanceRecord.rebalance:type_name -> kvorum.v1.BalanceConsent
+	71, // 78: kvorum.v1.BalanceRecord.moves:type_name -> kvorum.v1.BalanceRecord.Move
+	60, // 79: kvorum.v1.BalanceRecord.outcome:type_name -> kvorum.v1.BalanceOutcome
+	58, // 80: kvorum.v1.BalanceRecord.Removal.consent:type_name -> kvorum.v1.BalanceConsent
+	58, // 81: kvorum.v1.BalanceRecord.Factor.consent:type_name -> kvorum.v1.BalanceConsent
+	82, // [82:82] is the sub-list for method output_type
+	82, // [82:82] is the sub-list for method input_type
+	82, // [82:82] is the sub-list for extension type_name
+	82, // [82:82] is the sub-list for extension extendee
+	0,  // [0:82] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_record_proto_init() }
@@ -6300,16 +6374,16 @@ func file_kvorum_v1_record_proto_init() {
 	}
 	file_kvorum_v1_record_proto_msgTypes[15].OneofWrappers = []any{}
 	file_kvorum_v1_record_proto_msgTypes[17].OneofWrappers = []any{}
-	file_kvorum_v1_record_proto_msgTypes[38].OneofWrappers = []any{}
-	file_kvorum_v1_record_proto_msgTypes[47].OneofWrappers = []any{}
-	file_kvorum_v1_record_proto_msgTypes[53].OneofWrappers = []any{}
+	file_kvorum_v1_record_proto_msgTypes[39].OneofWrappers = []any{}
+	file_kvorum_v1_record_proto_msgTypes[48].OneofWrappers = []any{}
+	file_kvorum_v1_record_proto_msgTypes[55].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_record_proto_rawDesc), len(file_kvorum_v1_record_proto_rawDesc)),
 			NumEnums:      11,
-			NumMessages:   59,
+			NumMessages:   61,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
