@@ -54,7 +54,11 @@ type writeSettings struct {
 	sessionID string
 	writes    *int64
 	ttl       *durationpb.Duration
+
+	keepOwner, keepValue bool
 }
+
+func (w writeSettings) isUpdate() bool { return w.keepOwner || w.keepValue }
 
 func (w writeSettings) needsTransaction() bool { return w.guards != nil || w.writes != nil }
 
@@ -72,6 +76,13 @@ func IfWrites(count int64) WriteOption { return func(w *writeSettings) { w.write
 func WithTTL(ttl time.Duration) WriteOption {
 	return func(w *writeSettings) { w.ttl = durationpb.New(ttl) }
 }
+
+// KeepOwner makes [Entries.Put] keep the entry's session, broker or remaining time to live. It
+// fails with [ErrUnknownKey] if there is no entry.
+func KeepOwner() WriteOption { return func(w *writeSettings) { w.keepOwner = true } }
+
+// KeepValue likewise keeps the value, for example to extend the time to live. Pass an empty one.
+func KeepValue() WriteOption { return func(w *writeSettings) { w.keepValue = true } }
 
 // If makes a write depend on a precondition, such as [Lock.Guard] or [Shard.Guard].
 func If(guard *v1.Precondition) WriteOption {
@@ -97,7 +108,7 @@ func (e Entries) Get(ctx context.Context, key string) (Entry, error) {
 
 // Put writes an entry and returns its new version.
 func (e Entries) Put(ctx context.Context, key string, value []byte, options ...WriteOption) (int64, error) {
-	if settings := settingsOf(options); !settings.needsTransaction() && settings.ttl == nil {
+	if settings := settingsOf(options); !settings.needsTransaction() && settings.ttl == nil && !settings.isUpdate() {
 		request := e.putRequest(key, value, settings)
 		request.Options = &v1.WriteOptions{} // for the request id, which would otherwise need reflection
 		response, err := invokePrivately[v1.PutEntryResponse](ctx, e.client, v1.EntryService_Put_FullMethodName, request)

@@ -68,11 +68,16 @@ func (t *Transaction) RequireUnchanged(page Page) *Transaction {
 func (t *Transaction) Put(key string, value []byte, options ...WriteOption) *Transaction {
 	settings := settingsOf(options)
 	t.requireAll(key, settings)
-	if settings.ttl == nil {
+	if settings.ttl == nil && !settings.isUpdate() {
 		return t.add(&v1.Operation{Operation: &v1.Operation_PutEntry{PutEntry: t.entries.putRequest(key, value, settings)}})
 	}
 	if settings.sessionID != "" {
-		return t.refuse("an entry cannot have both a time to live and a session")
+		return t.refuse("InSession cannot be combined with WithTTL, KeepOwner or KeepValue")
+	}
+	if settings.isUpdate() {
+		return t.add(&v1.Operation{Operation: &v1.Operation_UpdateEntry{UpdateEntry: &v1.UpdateEntryRequest{
+			Namespace: t.entries.namespace, Key: key, Value: value, ExpectedVersion: settings.version, Ttl: settings.ttl,
+			KeepOwner: settings.keepOwner, KeepValue: settings.keepValue}}})
 	}
 	return t.add(&v1.Operation{Operation: &v1.Operation_PutExpiringEntry{PutExpiringEntry: &v1.PutExpiringEntryRequest{
 		Namespace: t.entries.namespace, Key: key, Value: value, ExpectedVersion: settings.version, Ttl: settings.ttl}}})
@@ -115,6 +120,9 @@ func toWriteResult(result *v1.OperationResult) WriteResult {
 		return WriteResult{Version: put.Version, Stats: toStats(put.Stats, put.Version)}
 	}
 	if put := result.GetPutExpiringEntry(); put != nil {
+		return WriteResult{Version: put.Version, Stats: toStats(put.Stats, put.Version)}
+	}
+	if put := result.GetUpdateEntry(); put != nil {
 		return WriteResult{Version: put.Version, Stats: toStats(put.Stats, put.Version)}
 	}
 	return WriteResult{DeletedCount: result.GetDeleteEntries().GetDeletedCount()}

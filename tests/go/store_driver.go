@@ -192,6 +192,15 @@ func execute(space kvorum.Entries, id, command string, words []string) ([]any, e
 	switch command {
 	case "put":
 		return one(space.Put(ctx, words[0], valueOf(words[1]), optionsOf(words[2], words[3], words[4])...))
+	case "update":
+		options := optionsOf(words[2], words[3], "")
+		if words[1] == "" {
+			options = append(options, kvorum.KeepValue())
+		}
+		if words[2] == "" {
+			options = append(options, kvorum.KeepOwner())
+		}
+		return one(space.Put(ctx, words[0], []byte(words[1]), options...))
 	case "get":
 		entry, err := space.Get(ctx, words[0])
 		return ifFound(err, entry.Value, entry.Version)

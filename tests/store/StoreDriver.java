@@ -74,6 +74,7 @@ public final class StoreDriver {
   private List<?> execute(String command, List<String> words) {
     return switch (command) {
       case "put" -> List.of(put(words));
+      case "update" -> List.of(update(words));
       case "get" -> kv.get(words.get(0))
           .map(entry -> List.of(entry.value(), entry.version())).orElse(List.of());
       case "stat" -> kv.stat(words.get(0)).stream().toList();
@@ -95,6 +96,13 @@ public final class StoreDriver {
     number(words.get(3)).ifPresent(options::expectedVersion);
     number(words.get(4)).ifPresent(options::expectedWrites);
     return kv.put(words.get(0), valueOf(words.get(1)), options);
+  }
+
+  private long update(List<String> words) {
+    var options = words.get(1).isEmpty() ? new PutOptions().keepValue() : new PutOptions();
+    number(words.get(2)).map(Duration::ofSeconds).ifPresentOrElse(options::ttl, options::keepOwner);
+    number(words.get(3)).ifPresent(options::expectedVersion);
+    return kv.put(words.get(0), words.get(1), options);
   }
 
   private boolean delete(List<String> words) {

@@ -180,6 +180,12 @@ class Driver {
                               .expected_writes = ParseNumber(args.at(4)),
                               .ttl = ParseTtl(args.at(2))}));
     }
+    if (command == "update") {
+      return Reply(store.Put(args.at(0), args.at(1),
+                             {.expected_version = ParseNumber(args.at(3)),
+                              .ttl = ParseTtl(args.at(2)),
+                              .keep = {.owner = args.at(2).empty(), .value = args.at(1).empty()}}));
+    }
     if (command == "get") {
       return Reply(store.Get(args.at(0)));
     }

@@ -76,6 +76,9 @@ def execute(client: kvorum.Client, line_id: str, command: str, space: str, argum
         case "put", key, value, ttl, version, writes:
             return [client.put(key, value_of(value), ttl=number(ttl), expected_version=number(version),
                                expected_writes=number(writes), namespace=space)]
+        case "update", key, value, ttl, version:
+            return [client.put(key, value, ttl=number(ttl), expected_version=number(version), keep_owner=not ttl,
+                               keep_value=not value, namespace=space)]
         case "get", key:
             return [entry.value, entry.version] if (entry := client.get(key, namespace=space)) else []
         case "stat", key:

@@ -134,6 +134,20 @@ def check_expiry(checker: Checker) -> None:
     checker.scan(Scan())
 
 
+def check_updates(checker: Checker) -> None:
+    def value_and_expires():
+        fields = checker.send("stat", "k").result()[0].split(",")
+        return fields[1], fields[-1]
+
+    checker.send("update", "k", "v", None, None).expect_error("UNKNOWN_KEY")
+    checker.put("k", "first")
+    (version,) = checker.send("update", "k", None, 3600, None).result()
+    assert value_and_expires() == ("first", "1")
+    checker.send("update", "k", "second", None, version).result()
+    assert value_and_expires() == ("second", "1")
+    checker.send("update", "k", "third", None, version).expect_error("INVALID_UPDATE_VERSION")
+
+
 def check_lost_positions(checker: Checker) -> None:
     checker.scan(Scan())
     generation, epoch, offset = map(int, checker.positions[-1][0].split(":"))
@@ -153,7 +167,7 @@ def main() -> None:
             check_concurrent_callers(quorum, driver, mode, seed)
             check_one_winner(Checker(driver, f"{mode}-winner"))
             check_large_values(Checker(driver, f"{mode}-large"))
-        for check in (check_many_pages, check_expiry, check_lost_positions):
+        for check in (check_many_pages, check_expiry, check_updates, check_lost_positions):
             check(Checker(driver, check.__name__))
 
 

@@ -401,6 +401,11 @@ Result<v1::PutExpiringEntryResponse> ControllerClient::PutExpiringEntry(
   return Call(&v1::EntryService::Stub::PutExpiring, CallKind::kWrite, std::move(request), call);
 }
 
+Result<v1::UpdateEntryResponse> ControllerClient::UpdateEntry(v1::UpdateEntryRequest request,
+                                                              const CallOptions& call) {
+  return Call(&v1::EntryService::Stub::Update, CallKind::kWrite, std::move(request), call);
+}
+
 Result<v1::DeleteEntriesResponse> ControllerClient::DeleteEntries(v1::DeleteEntriesRequest request,
                                                                   const CallOptions& call) {
   return Call(&v1::EntryService::Stub::DeleteMany, CallKind::kWrite, std::move(request), call);

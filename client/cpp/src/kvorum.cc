@@ -36,7 +36,7 @@ void ExpectVersion(const WriteConditions& conditions, Request& request) {
 // A plain put costs both sides less than a transaction, but can check only the version.
 bool NeedsTransaction(const WriteConditions& conditions) {
   return conditions.guard != nullptr || conditions.expected_writes.has_value() ||
-         conditions.ttl.has_value();
+         conditions.ttl.has_value() || conditions.keep.owner || conditions.keep.value;
 }
 
 v1::ListEntriesRequest MakeListRequest(const ScanOptions& options, bool count_only) {
@@ -111,10 +111,12 @@ Result<int64_t> Kvorum::Put(std::string key, std::string value, const WriteCondi
     return put.ok() ? Result<int64_t>(put->version()) : put.error();
   }
   Transaction write = Conditional(key, conditions);
-  write.Put(std::move(key), std::move(value), conditions.ttl);
+  write.Put(std::move(key), std::move(value), conditions.ttl, conditions.keep);
   v1::Operation& operation = *write.request_.mutable_operations(0);
   if (operation.has_put_entry()) {
     ExpectVersion(conditions, *operation.mutable_put_entry());
+  } else if (operation.has_update_entry()) {
+    ExpectVersion(conditions, *operation.mutable_update_entry());
   } else {
     ExpectVersion(conditions, *operation.mutable_put_expiring_entry());
   }

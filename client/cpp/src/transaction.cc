@@ -24,6 +24,9 @@ WriteResult ResultOfOperation(const v1::OperationResult& result) {
   if (result.has_put_expiring_entry()) {
     return ResultOfPut(result.put_expiring_entry());
   }
+  if (result.has_update_entry()) {
+    return ResultOfPut(result.update_entry());
+  }
   return {.deleted_count = result.delete_entries().deleted_count()};
 }
 
@@ -67,17 +70,24 @@ Transaction& Transaction::Require(v1::Precondition condition) {
 }
 
 Transaction& Transaction::Put(std::string key, std::string value,
-                              std::optional<std::chrono::milliseconds> ttl) {
+                              std::optional<std::chrono::milliseconds> ttl, Keep keep) {
   const auto fill = [&](auto& put) {
     put.set_namespace_(namespace_);
     put.set_key(std::move(key));
     put.set_value(std::move(value));
+    if constexpr (requires { put.ttl(); }) {
+      if (ttl.has_value()) {
+        put.mutable_ttl()->set_seconds(std::chrono::ceil<std::chrono::seconds>(*ttl).count());
+      }
+    }
   };
   v1::Operation& operation = *request_.add_operations();
-  if (ttl.has_value()) {
-    v1::PutExpiringEntryRequest& put = *operation.mutable_put_expiring_entry();
-    fill(put);
-    put.mutable_ttl()->set_seconds(std::chrono::ceil<std::chrono::seconds>(*ttl).count());
+  if (keep.owner || keep.value) {
+    fill(*operation.mutable_update_entry());
+    operation.mutable_update_entry()->set_keep_owner(keep.owner);
+    operation.mutable_update_entry()->set_keep_value(keep.value);
+  } else if (ttl.has_value()) {
+    fill(*operation.mutable_put_expiring_entry());
   } else {
     fill(*operation.mutable_put_entry());
   }

@@ -61,16 +61,23 @@ def put_request(namespace: str, key: str, value: bytes | str) -> v1.PutEntryRequ
 
 
 def put_operation(namespace: str, key: str, value: bytes | str, expected_version: int | None,
-                  ttl: float | None) -> v1.Operation:
+                  ttl: float | None, keep_owner: bool, keep_value: bool) -> v1.Operation:
     fields: dict[str, Any] = {"namespace": namespace, "key": key, "value": to_bytes(value),
                               "expected_version": expected_version}
+    if ttl is not None:
+        if not 0 < ttl <= MAX_TTL_S:
+            raise ValueError(f"ttl is {ttl}; give seconds, more than 0 and at most ten years")
+        fields["ttl"] = {"seconds": math.ceil(ttl)}
+    if keep_owner or keep_value:
+        return v1.Operation(update_entry=v1.UpdateEntryRequest(keep_owner=keep_owner, keep_value=keep_value, **fields))
     if ttl is None:
         return v1.Operation(put_entry=v1.PutEntryRequest(**fields))
-    if not 0 < ttl <= MAX_TTL_S:
-        raise ValueError(f"ttl is {ttl}; give seconds, more than 0 and at most ten years")
-    request = v1.PutExpiringEntryRequest(**fields)
-    request.ttl.seconds = math.ceil(ttl)
-    return v1.Operation(put_expiring_entry=request)
+    return v1.Operation(put_expiring_entry=v1.PutExpiringEntryRequest(**fields))
+
+
+def put_result(result: v1.OperationResult) -> Any:
+    """Returns the response of whichever kind of put the operation was."""
+    return getattr(result, result.WhichOneof("result") or "put_entry")
 
 
 def writes_condition(namespace: str, key: str, count: int) -> v1.Precondition:
@@ -90,21 +97,24 @@ async def _commit(client: "BaseClient", conditions: list[v1.Precondition],
 
 async def put(client: "BaseClient", key: str, value: bytes | str, *, namespace: str = "",
               expected_version: int | None = None, guard: v1.Precondition | None = None,
-              expected_writes: int | None = None, ttl: float | None = None) -> int:
+              expected_writes: int | None = None, ttl: float | None = None, keep_owner: bool = False,
+              keep_value: bool = False) -> int:
     """Writes an entry and returns its new version. A str is encoded as UTF-8.
 
     expected_version: fail with INVALID_UPDATE_VERSION unless the entry has this version; 0 means it must not exist.
     expected_writes: the same for the entry's `write_count`.
     guard: `lock.guard`, to fail with LOCK_NOT_HELD unless that lock is still held.
     ttl: delete the entry after this many seconds. A put without it makes the entry permanent.
+    keep_owner: keep the entry's session, broker or remaining time to live. Fails with UNKNOWN_KEY if there is no entry.
+    keep_value: likewise keep the value, for example to extend the time to live. `value` must be empty.
     """
     conditions = _conditions(namespace, key, expected_writes, guard)
-    if not conditions and ttl is None:
+    if not (conditions or keep_owner or keep_value) and ttl is None:
         request = v1.PutEntryRequest(namespace=namespace, key=key, value=to_bytes(value),
                                      expected_version=expected_version)
         return (await client._call(Methods.put_entry, request)).version
-    result = await _commit(client, conditions, put_operation(namespace, key, value, expected_version, ttl))
-    return int(result.put_entry.version or result.put_expiring_entry.version)
+    operation = put_operation(namespace, key, value, expected_version, ttl, keep_owner, keep_value)
+    return int(put_result(await _commit(client, conditions, operation)).version)
 
 
 async def get(client: "BaseClient", key: str, *, namespace: str = "") -> KeyValue | None:

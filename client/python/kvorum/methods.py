@@ -58,6 +58,7 @@ class Methods:
     delete_entry = Method(v1.DeleteEntryRequest, v1.DeleteEntryResponse, Kind.ONCE)
     get_entries = Method(v1.GetEntriesRequest, v1.GetEntriesResponse, Kind.READ)
     put_expiring_entry = Method(v1.PutExpiringEntryRequest, v1.PutExpiringEntryResponse, Kind.ONCE)
+    update_entry = Method(v1.UpdateEntryRequest, v1.UpdateEntryResponse, Kind.ONCE)
     delete_entries = Method(v1.DeleteEntriesRequest, v1.DeleteEntriesResponse, Kind.ONCE)
     alter_entry_limits = Method(v1.AlterEntryLimitsRequest, v1.AlterEntryLimitsResponse, Kind.ONCE)
     list_entries = Method(v1.ListEntriesRequest, v1.ListEntriesResponse, Kind.READ)

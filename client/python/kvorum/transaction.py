@@ -1,9 +1,9 @@
 """Builds transactions on entries."""
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar
+from typing import TYPE_CHECKING, Callable, Generic, TypeVar
 
 from . import v1
-from .entries import put_operation, writes_condition
+from .entries import put_operation, put_result, writes_condition
 from .methods import Methods
 from .snapshot import copy_of
 from .stored import Page
@@ -65,8 +65,9 @@ class Transaction(Generic[R]):
         self._request.preconditions.extend(v1.Precondition(range=state) for state in page._states)
         return self
 
-    def put(self, key: str, value: bytes | str, *, ttl: float | None = None) -> "Transaction[R]":
-        return self._add(put_operation(self._namespace, key, value, None, ttl))
+    def put(self, key: str, value: bytes | str, *, ttl: float | None = None, keep_owner: bool = False,
+            keep_value: bool = False) -> "Transaction[R]":
+        return self._add(put_operation(self._namespace, key, value, None, ttl, keep_owner, keep_value))
 
     def delete(self, key: str) -> "Transaction[R]":
         """Deletes the key if it exists."""
@@ -96,7 +97,7 @@ def _range_deletion(namespace: str, prefix: str, start: str, end: str) -> v1.Ope
 def _result_of(result: v1.OperationResult) -> WriteResult:
     if result.HasField("delete_entries"):
         return WriteResult(deleted_count=result.delete_entries.deleted_count)
-    put: Any = result.put_entry if result.HasField("put_entry") else result.put_expiring_entry
+    put = put_result(result)
     return WriteResult(put.version, put.stats.created_version or put.version, put.stats.write_count or 1,
                        put.stats.created_ms, put.stats.modified_ms)
 

@@ -82,6 +82,8 @@ class ControllerClient {
                                             const CallOptions& call = {});
   Result<v1::PutExpiringEntryResponse> PutExpiringEntry(v1::PutExpiringEntryRequest request,
                                                         const CallOptions& call = {});
+  Result<v1::UpdateEntryResponse> UpdateEntry(v1::UpdateEntryRequest request,
+                                              const CallOptions& call = {});
   Result<v1::DeleteEntriesResponse> DeleteEntries(v1::DeleteEntriesRequest request,
                                                   const CallOptions& call = {});
   Result<v1::AlterEntryLimitsResponse> AlterEntryLimits(v1::AlterEntryLimitsRequest request,

@@ -40,6 +40,7 @@ struct WriteConditions {
   // For Put only. The entry is deleted after this time, which is rounded up to whole seconds,
   // unless it is written again.
   std::optional<std::chrono::milliseconds> ttl = std::nullopt;
+  Keep keep = {};  // for Put only
 };
 
 // Entries, transactions, watches, locks and elections by key, without request messages. It must

@@ -25,6 +25,12 @@ struct WriteResult {
   int64_t deleted_count = 0;
 };
 
+// The parts of an existing entry that a put keeps. It then fails with UNKNOWN_KEY if there is none.
+struct Keep {
+  bool owner = false;  // the session, the broker or the remaining time to live
+  bool value = false;  // for example to extend the time to live; pass an empty value
+};
+
 struct CommitResult {
   v1::Position position;             // includes the transaction
   std::vector<WriteResult> results;  // one for each write, in order
@@ -47,7 +53,7 @@ class Transaction {
 
   // With `ttl`, the entry is deleted after that time, which is rounded up to whole seconds.
   Transaction& Put(std::string key, std::string value,
-                   std::optional<std::chrono::milliseconds> ttl = std::nullopt);
+                   std::optional<std::chrono::milliseconds> ttl = std::nullopt, Keep keep = {});
   // Ignores a missing key.
   Transaction& Delete(std::string key);
   // Skips locks. The range needs a prefix or a bound.

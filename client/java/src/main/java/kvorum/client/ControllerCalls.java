@@ -71,6 +71,8 @@ import kvorum.v1.EntryOuterClass.PutEntryRequest;
 import kvorum.v1.EntryOuterClass.PutEntryResponse;
 import kvorum.v1.EntryOuterClass.PutExpiringEntryRequest;
 import kvorum.v1.EntryOuterClass.PutExpiringEntryResponse;
+import kvorum.v1.EntryOuterClass.UpdateEntryRequest;
+import kvorum.v1.EntryOuterClass.UpdateEntryResponse;
 import kvorum.v1.EntryServiceGrpc;
 import kvorum.v1.Feature.DescribeFeaturesRequest;
 import kvorum.v1.Feature.DescribeFeaturesResponse;
@@ -281,6 +283,10 @@ public abstract class ControllerCalls {
 
   public PutExpiringEntryResponse putExpiringEntry(PutExpiringEntryRequest request) {
     return call(EntryServiceGrpc.getPutExpiringMethod(), CallKind.WRITE, request);
+  }
+
+  public UpdateEntryResponse updateEntry(UpdateEntryRequest request) {
+    return call(EntryServiceGrpc.getUpdateMethod(), CallKind.WRITE, request);
   }
 
   public DeleteEntriesResponse deleteEntries(DeleteEntriesRequest request) {

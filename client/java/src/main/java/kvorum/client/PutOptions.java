@@ -12,12 +12,30 @@ public final class PutOptions {
   Long expectedVersion;
   Long expectedWrites;
 
+  boolean keepsOwner;
+  boolean keepsValue;
+
   /**
    * Deletes the entry after at least this time, which does not pass while there is no leader. A
    * later put replaces or clears it. Needs metadata.version 10.
    */
   public PutOptions ttl(Duration time) {
     ttl = time;
+    return this;
+  }
+
+  /**
+   * Keeps the entry's session, broker or remaining time to live. The put fails with UNKNOWN_KEY if
+   * there is no entry.
+   */
+  public PutOptions keepOwner() {
+    keepsOwner = true;
+    return this;
+  }
+
+  /** Likewise keeps the value, for example to extend the time to live. Pass an empty one. */
+  public PutOptions keepValue() {
+    keepsValue = true;
     return this;
   }
 

@@ -76,9 +76,18 @@ public final class Transaction {
     return put(key, value, new PutOptions().ttl(ttl));
   }
 
-  Transaction put(String key, ByteString value, PutOptions options) {
+  public Transaction put(String key, ByteString value, PutOptions options) {
     var operation = Operation.newBuilder();
-    if (options.ttl == null) {
+    if (options.keepsOwner || options.keepsValue) {
+      var put = operation.getUpdateEntryBuilder().setNamespace(namespace).setKey(key)
+          .setValue(value).setKeepOwner(options.keepsOwner).setKeepValue(options.keepsValue);
+      if (options.ttl != null) {
+        put.setTtl(Times.toProto(options.ttl));
+      }
+      if (options.expectedVersion != null) {
+        put.setExpectedVersion(options.expectedVersion);
+      }
+    } else if (options.ttl == null) {
       var put = operation.getPutEntryBuilder().setNamespace(namespace).setKey(key).setValue(value);
       if (options.expectedVersion != null) {
         put.setExpectedVersion(options.expectedVersion);
@@ -154,7 +163,8 @@ public final class Transaction {
 
   /** Returns true if a call of Put or Delete can replace this transaction of one write. */
   boolean isPlain() {
-    return request.getPreconditionsCount() == 0 && !onlyOperation().hasPutExpiringEntry();
+    return request.getPreconditionsCount() == 0
+        && (onlyOperation().hasPutEntry() || onlyOperation().hasDeleteEntry());
   }
 
   Operation onlyOperation() {

@@ -15,6 +15,8 @@ public record WriteResult(long version, long createdVersion, long writeCount, lo
       case PUT_ENTRY -> ofPut(result.getPutEntry().getVersion(), result.getPutEntry().getStats());
       case PUT_EXPIRING_ENTRY -> ofPut(
           result.getPutExpiringEntry().getVersion(), result.getPutExpiringEntry().getStats());
+      case UPDATE_ENTRY -> ofPut(
+          result.getUpdateEntry().getVersion(), result.getUpdateEntry().getStats());
       case DELETE_ENTRY -> new WriteResult(0, 0, 0, 0, 0, 1);
       default -> new WriteResult(0, 0, 0, 0, 0, result.getDeleteEntries().getDeletedCount());
     };
