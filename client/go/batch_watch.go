@@ -26,8 +26,9 @@ type Batch struct {
 type WatchOption func(*watchSettings)
 
 type watchSettings struct {
-	since   *v1.Position
-	isExact bool
+	since           *v1.Position
+	isExact         bool
+	reportsProgress bool
 }
 
 // Since begins a watch with the first change after a position, such as that of a [Page]. If the
@@ -40,6 +41,10 @@ func Since(p Position) WatchOption {
 
 // Exact watches only the key that equals the prefix.
 func Exact() WatchOption { return func(w *watchSettings) { w.isExact = true } }
+
+// WithProgress also yields empty batches, which report the position about once a second while other
+// keys change. A cache that stores it can resume although its own keys are rarely written.
+func WithProgress() WatchOption { return func(w *watchSettings) { w.reportsProgress = true } }
 
 // WatchBatches yields a batch for each commit that changes an entry under a prefix. Without [Since],
 // it begins with a snapshot, and yields another one if it cannot resume after an outage. It ends with
@@ -56,7 +61,7 @@ func (e Entries) WatchBatches(ctx context.Context, prefix string, options ...Wat
 			return
 		}
 		s := &subscription{client: e.client, filter: filter, refusesSnapshots: settings.since != nil,
-			deliver: func(next *update) bool { return yield(toBatch(next), nil) }}
+			deliversEmpty: settings.reportsProgress, deliver: func(next *update) bool { return yield(toBatch(next), nil) }}
 		s.position = settings.since
 		if err := s.run(ctx); err != nil {
 			yield(Batch{}, err)

@@ -31,6 +31,7 @@ type subscription struct {
 	isHealthy bool // the current stream has had a bookmark after its snapshot
 
 	refusesSnapshots bool // it began at a position, and fails if it cannot resume
+	deliversEmpty    bool // commits without records are delivered too
 }
 
 // follow passes each snapshot and non-empty commit to deliver, once and in order, and resumes on
@@ -129,7 +130,7 @@ func (s *subscription) apply(response *v1.SubscribeResponse) error {
 			s.start, s.filterID = streamStart{}, s.hello.FilterId
 		}
 		s.isHealthy = s.isHealthy || (s.isLive && message.GetBookmark() != nil)
-		if whole != nil && (whole.isSnapshot || whole.hasLeftScope || len(whole.records) > 0) && !s.deliver(whole) {
+		if whole != nil && (s.deliversEmpty || whole.isSnapshot || whole.hasLeftScope || len(whole.records) > 0) && !s.deliver(whole) {
 			return errReaderDone
 		}
 	}

@@ -27,7 +27,7 @@ type WriteResult struct {
 // Committed is the result of a transaction.
 type Committed struct {
 	Results  []WriteResult // in the order of the writes
-	Position Position      // at or after the end of the commit
+	Position Position      // the end of the commit, so a watch since it reports every later change
 }
 
 // Transaction begins a transaction. Nothing is sent before its commit.

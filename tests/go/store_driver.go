@@ -167,6 +167,9 @@ func watch(space kvorum.Entries, id string, words []string) error {
 	if words[1] == "1" {
 		options = append(options, kvorum.Exact())
 	}
+	if words[3] == "1" {
+		options = append(options, kvorum.WithProgress())
+	}
 	var since kvorum.Position
 	if _, err := fmt.Sscanf(words[2], "%d:%d:%d", &since.Generation, &since.Epoch, &since.Offset); err == nil {
 		options = append(options, kvorum.Since(since))

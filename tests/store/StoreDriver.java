@@ -31,6 +31,7 @@ import kvorum.client.Range;
 import kvorum.client.ScanOptions;
 import kvorum.client.StoredEntry;
 import kvorum.client.Transaction;
+import kvorum.client.WatchOptions;
 import kvorum.v1.Common.Position;
 
 /** Runs calls of the Java library for store_test.py. README.md describes the protocol. */
@@ -176,6 +177,9 @@ public final class StoreDriver {
     String[] parts = words.get(2).split(":");
     Position since = Position.newBuilder().setGeneration(Long.parseUnsignedLong(parts[0]))
         .setEpoch(Integer.parseInt(parts[1])).setOffset(Long.parseLong(parts[2])).build();
+    if (words.get(3).equals("1")) {
+      return kv.watchBatches(WatchOptions.prefix(key).since(since).withProgress(), listener);
+    }
     return isExact
         ? kv.watchKeyBatches(key, since, listener)
         : kv.watchBatches(key, since, listener);

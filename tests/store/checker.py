@@ -146,7 +146,7 @@ class Checker:
     def watch(self, prefix: str, is_exact: bool = False, since: tuple[str, int] | None = None) -> None:
         """Starts a watch. Without `since`, checks that its snapshot has all earlier writes."""
         position, next_commit = since or ("", len(self.model.commits))
-        watch = Watch(self.send("watch", prefix, is_exact, position), prefix, is_exact, next_commit, 0)
+        watch = Watch(self.send("watch", prefix, is_exact, position, False), prefix, is_exact, next_commit, 0)
         if since is None:
             kind, position, is_snapshot, *events = watch.call.reply()
             _compare(watch.call, (kind, is_snapshot), ("batch", "1"))

@@ -258,7 +258,8 @@ class Driver {
         store.WatchBatches({.prefix = args.at(0),
                             .exact = args.at(1) == "1",
                             .since = ParsePosition(args.at(2)),
-                            .on_end = [id](const CallError& error) { Print(id, Text(error)); }},
+                            .on_end = [id](const CallError& error) { Print(id, Text(error)); },
+                            .progress = args.at(3) == "1"},
                            [id](const EntryBatch& batch) { Print(id, Text(batch)); });
     if (!watch.ok()) {
       Print(id, Text(watch.error()));

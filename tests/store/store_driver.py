@@ -62,10 +62,11 @@ def commit(transaction: kvorum.Transaction[kvorum.Committed], steps: list[str]) 
                              for each in done.results)]
 
 
-def watch(client: kvorum.Client, line_id: str, namespace: str, prefix: str, exact: str, since: str) -> None:
+def watch(client: kvorum.Client, line_id: str, namespace: str, prefix: str, exact: str, since: str,
+          progress: str) -> None:
     fields: dict[str, Any] = dict(zip(("generation", "epoch", "offset"), map(number, since.split(":"))))
     for batch in client.watch_batches(prefix, since=v1.Position(**fields) if since else None, exact=exact == "1",
-                                      namespace=namespace):
+                                      namespace=namespace, progress=progress == "1"):
         reply(line_id, "batch", batch.position, batch.is_snapshot,
               *(("put", event.entry) if event.type == "put" else ("delete", event.entry.key, event.entry.version)
                 for event in batch.events))
@@ -102,8 +103,8 @@ def execute(client: kvorum.Client, line_id: str, command: str, space: str, argum
             return [client.delete_prefix(prefix, namespace=space)]
         case "commit", *_:
             return commit(client.transaction(namespace=space), arguments)
-        case "watch", prefix, exact, since:
-            watch(client, line_id, space, prefix, exact, since)
+        case "watch", prefix, exact, since, progress:
+            watch(client, line_id, space, prefix, exact, since, progress)
     raise ValueError(f"{command} is unknown, or has ended")
 
 

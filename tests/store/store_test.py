@@ -151,8 +151,24 @@ def check_updates(checker: Checker) -> None:
 def check_lost_positions(checker: Checker) -> None:
     checker.scan(Scan())
     generation, epoch, offset = map(int, checker.positions[-1][0].split(":"))
-    checker.send("watch", "", False, f"{generation ^ 1}:{epoch}:{offset}").expect_error("GENERATION_MISMATCH")
-    checker.send("watch", "", False, f"{generation}:{epoch - 1}:{offset}").expect_error("POSITION_DISCARDED")
+    for position, reason in ((f"{generation ^ 1}:{epoch}:{offset}", "GENERATION_MISMATCH"),
+                             (f"{generation}:{epoch - 1}:{offset}", "POSITION_DISCARDED")):
+        checker.send("watch", "", False, position, False).expect_error(reason)
+
+
+def check_positions(checker: Checker) -> None:
+    """A watch since a commit begins with the next write, and reports its progress while other keys change."""
+    commits = [checker.send("commit", ("put", "k", "v", None)) for _ in range(16)]
+    ends = sorted((int(result.split(",")[0]), position) for position, result in (call.result() for call in commits))
+    for (_, position), (following, _) in zip(ends, ends[1:]):
+        _, _, _, event = checker.send("watch", "k", False, position, False).reply()
+        assert int(event.split(",")[3]) == following, f"the watch since {position} began with {event}"
+    quiet = checker.send("watch", "quiet/", False, ends[0][1], True)
+    while True:
+        kind, position, _, *events = quiet.reply()
+        assert kind == "batch" and not events
+        if int(position.split(":")[2]) > ends[-1][0]:
+            break
 
 
 def main() -> None:
@@ -167,7 +183,7 @@ def main() -> None:
             check_concurrent_callers(quorum, driver, mode, seed)
             check_one_winner(Checker(driver, f"{mode}-winner"))
             check_large_values(Checker(driver, f"{mode}-large"))
-        for check in (check_many_pages, check_expiry, check_updates, check_lost_positions):
+        for check in (check_many_pages, check_expiry, check_updates, check_lost_positions, check_positions):
             check(Checker(driver, check.__name__))
 
 

@@ -158,7 +158,7 @@ std::optional<ApplyError> EntryWatch::OnCommit(const CommittedRecords& commit) {
   for (int i = 0; i < commit.records.size(); ++i) {
     AddEvent(commit.records[i], commit.OffsetOf(i), batch);
   }
-  if (!batch.events.empty()) {
+  if (!batch.events.empty() || options_.progress) {
     MarkStarted();
     listener_(batch);
   }

@@ -32,7 +32,8 @@ class BatchWatch(EntryFeed[Batch]):
     With `since`, it raises CallError in that case, and the caller must scan again.
     """
 
-    def __init__(self, client: "BaseClient", wanted: v1.EntryRange, since: v1.Position | None) -> None:
+    def __init__(self, client: "BaseClient", wanted: v1.EntryRange, since: v1.Position | None,
+                 progress: bool = False) -> None:
         request = watch_request(wanted)
         if since is not None:
             if not since.generation:
@@ -41,6 +42,7 @@ class BatchWatch(EntryFeed[Batch]):
             request.resume_any_filter = True
         super().__init__(client, request)
         self._subscription._accepts_snapshots = since is None
+        self._reports_progress = progress
         self._incoming: list[BatchEvent] = []  # of an incomplete snapshot
 
     def _apply(self, update: Update) -> None:
@@ -50,7 +52,8 @@ class BatchWatch(EntryFeed[Batch]):
             self._incoming += filter(None, map(self._event, update.records, itertools.repeat(0)))
         elif isinstance(update, Commit):
             offsets = update.offsets or itertools.count(update.start)
-            if events := list(filter(None, map(self._event, update.records, offsets))):
+            events = list(filter(None, map(self._event, update.records, offsets)))
+            if events or self._reports_progress:
                 self._items.append(Batch(events, update.position))
         else:
             events, self._incoming = self._incoming, []

@@ -80,14 +80,15 @@ class BaseClient(Methods):
         return EntryWatch(self, v1.EntryRange(namespace=namespace, prefix=key or prefix, exact=prefix is None))
 
     def watch_batches(self, prefix: str, *, since: v1.Position | None = None, exact: bool = False,
-                      namespace: str = "") -> BatchWatch:
+                      namespace: str = "", progress: bool = False) -> BatchWatch:
         """Returns one batch of events for each commit under a prefix, or on that one key if `exact`.
 
         It begins with a snapshot, or else with the first change after `since`, such as a page's position.
+        With `progress`, empty batches report the position about once a second while other keys change.
         """
         if exact and not prefix:
             raise ValueError("pass a non-empty key to watch_batches() with exact=True")
-        return BatchWatch(self, v1.EntryRange(namespace=namespace, prefix=prefix, exact=exact), since)
+        return BatchWatch(self, v1.EntryRange(namespace=namespace, prefix=prefix, exact=exact), since, progress)
 
     async def _call(self, method: Method[Request, Response], request: Request, *, timeout: float | None = None,
                     endpoint: str = "", attempt_s: float = ATTEMPT_S) -> Response:

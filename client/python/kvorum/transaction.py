@@ -29,7 +29,7 @@ class WriteResult:
 @dataclass(frozen=True)
 class Committed:
     results: list[WriteResult]  # in the order of the writes
-    position: v1.Position  # at or after the end of the commit
+    position: v1.Position  # the end of the commit, so a watch since it reports every later change
 
 
 class Transaction(Generic[R]):

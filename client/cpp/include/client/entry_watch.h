@@ -39,8 +39,9 @@ struct BatchEvent {
   StoredEntry entry;  // for kDelete, only the key and the version of the deletion are set
 };
 
-// The changes of one commit, or of several consecutive ones. It is never empty, unless it is a
-// snapshot: a put for each entry, sorted by key, which replaces the reader's state.
+// The changes of one commit, or of several consecutive ones. It is empty only if it reports
+// progress or is a snapshot: a put for each entry, sorted by key, which replaces the reader's
+// state.
 struct EntryBatch {
   std::vector<BatchEvent> events;
   v1::Position position;  // a watch since this position continues after the batch
@@ -58,6 +59,9 @@ struct WatchOptions {
   // Called once if the watch ends after it has started. After GENERATION_MISMATCH,
   // POSITION_DISCARDED or POSITION_OUT_OF_RANGE, scan again and start a new watch. It may be null.
   std::function<void(const CallError&)> on_end;
+  // Also reports empty batches, about once a second while other keys change. A cache that stores
+  // their positions can resume although its own keys are rarely written.
+  bool progress = false;
 };
 
 // Reports the changes of entries in commit order. Its callbacks run on the watch's thread until the

@@ -32,7 +32,7 @@ struct Keep {
 };
 
 struct CommitResult {
-  v1::Position position;             // includes the transaction
+  v1::Position position;             // the end of the commit; a watch can begin here
   std::vector<WriteResult> results;  // one for each write, in order
 };
 

@@ -83,7 +83,7 @@ public class LifecycleTest {
   @Test
   public void watchReportsTheDifferenceBetweenSnapshots() {
     List<String> seen = new ArrayList<>();
-    var events = new EntryBatches(EntryRange.getDefaultInstance(), null,
+    var events = new EntryBatches(EntryRange.getDefaultInstance(), WatchOptions.prefix(""),
         new EntryEvents(event -> seen.add(event.type() + " " + event.key())));
     for (String snapshot : List.of("a1 b2 c3", "b2 c4 d5")) {
       events.onSnapshotBegin();

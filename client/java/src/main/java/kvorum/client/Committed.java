@@ -7,7 +7,7 @@ import kvorum.v1.Metadata.CommitResponse;
 /**
  * The result of a transaction.
  *
- * @param position includes the transaction
+ * @param position the end of the commit, so a watch since it reports every later change
  * @param results one for each write, in order
  */
 public record Committed(Position position, List<WriteResult> results) {

@@ -19,14 +19,16 @@ import kvorum.v1.Stream.SubscribeRequest;
 final class EntryBatches implements MetadataListener {
   private final EntryRange range;
   private final Position since; // null if the watch begins with a snapshot
+  private final boolean reportsProgress;
   private final Consumer<Batch> listener;
   private boolean hasStarted; // guarded by this
   private Throwable failure; // guarded by this
   private Map<ByteString, Batch.Event> snapshot; // by key; the watcher's thread only
 
-  EntryBatches(EntryRange range, Position since, Consumer<Batch> listener) {
+  EntryBatches(EntryRange range, WatchOptions options, Consumer<Batch> listener) {
     this.range = range;
-    this.since = since;
+    this.since = options.since;
+    this.reportsProgress = options.reportsProgress;
     this.listener = listener;
   }
 
@@ -101,7 +103,7 @@ final class EntryBatches implements MetadataListener {
             EntryEvent.Type.DELETE, StoredEntry.deleted(removal.getKey(), version)));
       }
     }
-    if (!events.isEmpty()) {
+    if (!events.isEmpty() || reportsProgress) {
       listener.accept(new Batch(List.copyOf(events), commit.getTo(), false));
     }
   }

@@ -4,7 +4,6 @@ import com.google.protobuf.ByteString;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -206,7 +205,7 @@ public final class Kvorum implements AutoCloseable {
    * exception from the listener stops the watcher.
    */
   public MetadataWatcher watchBatches(String prefix, Consumer<Batch> listener) {
-    return new EntryBatches(prefixRange(prefix), null, listener).start(client);
+    return watchBatches(WatchOptions.prefix(prefix), listener);
   }
 
   /**
@@ -216,17 +215,22 @@ public final class Kvorum implements AutoCloseable {
    * GENERATION_MISMATCH, and the caller must read the entries again.
    */
   public MetadataWatcher watchBatches(String prefix, Position since, Consumer<Batch> listener) {
-    return new EntryBatches(prefixRange(prefix), Objects.requireNonNull(since), listener)
-        .start(client);
+    return watchBatches(WatchOptions.prefix(prefix).since(since), listener);
+  }
+
+  /** The general form of the other watches of batches. */
+  public MetadataWatcher watchBatches(WatchOptions options, Consumer<Batch> listener) {
+    var range = options.isExact ? keyRange(options.prefix) : prefixRange(options.prefix);
+    return new EntryBatches(range, options, listener).start(client);
   }
 
   /** Like {@link #watchBatches}, for one key. */
   public MetadataWatcher watchKeyBatches(String key, Consumer<Batch> listener) {
-    return new EntryBatches(keyRange(key), null, listener).start(client);
+    return watchBatches(WatchOptions.key(key), listener);
   }
 
   public MetadataWatcher watchKeyBatches(String key, Position since, Consumer<Batch> listener) {
-    return new EntryBatches(keyRange(key), Objects.requireNonNull(since), listener).start(client);
+    return watchBatches(WatchOptions.key(key).since(since), listener);
   }
 
   /** Writes an entry that outlives this process by at most {@code ttl}, which is 1 s to 1 h. */
