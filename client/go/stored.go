@@ -108,7 +108,8 @@ func (e Entries) namesOf(keys []string) (names []*v1.EntryKey) {
 }
 
 // Range selects the keys that begin with Prefix, from Start up to but excluding End. Keys are
-// ordered by their bytes, and an empty field sets no bound.
+// ordered by their bytes, and an empty field sets no bound. A bound is a whole key, so it includes
+// the prefix.
 type Range struct {
 	Prefix, Start, End string
 }

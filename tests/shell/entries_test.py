@@ -81,6 +81,18 @@ class EntriesTest(ShellCase):
                       self.ctl(f"lock --namespace r bb -- kvorumctl {delete} --start b --end d --yes"))
         self.assertEqual(self.listed("--namespace r"), ["a", "d"])
 
+    def test_a_bound_that_is_given_but_empty_deletes_nothing(self) -> None:
+        def deletion(**fields: Any) -> str:
+            return json.dumps({"operations": [{"deleteEntries": {"range": {"namespace": "e", **fields}}}]})
+
+        self.fill("e", ["a", "b", "c"])
+        for flags in ("--start b --end ''", "--start '' --end c", "--prefix '' --start b"):
+            self.assertIn("empty", self.ctl(f"entry delete-range --namespace e {flags} --yes", 2))
+        for text in (deletion(prefix=None), deletion(start="b", end=""), deletion(namespace=None, prefix="a")):
+            self.assertIn("null or empty", self.ctl("commit --file -", 2, text))
+        self.assertEqual(self.listed("--namespace e"), ["a", "b", "c"])
+        self.assertIn("2 entries in namespace e from b\n", self.ctl("commit --file -", 0, deletion(start="b")))
+
     def test_limits_are_shown_and_changed(self) -> None:
         self.fill("small", ["a", "b"])
         limit = "entry limit --namespace small"

@@ -55,10 +55,18 @@ void AddDeleteRangeCommand(CLI::App& entry, CommandContext& context) {
   CLI::App* command =
       AddVerb(entry, context, "delete-range",
               "Delete up to 10,000 keys of a range atomically, except locks", RunDeleteRange, args);
-  command->add_option("--prefix", args->prefix, "Delete only keys with this prefix");
-  command->add_option("--start", args->start, "Delete only keys from this one on")
-      ->type_name("KEY");
-  command->add_option("--end", args->end, "Delete only keys before this one")->type_name("KEY");
+  // An unset shell variable must not widen the range.
+  const auto not_empty = [](const std::string& text) {
+    return text.empty() ? "the value is empty; omit the option if you want no bound" : "";
+  };
+  command->add_option("--prefix", args->prefix, "Delete only keys with this prefix")
+      ->check(not_empty);
+  command->add_option("--start", args->start, "Delete only keys from this whole key on")
+      ->type_name("KEY")
+      ->check(not_empty);
+  command->add_option("--end", args->end, "Delete only keys before this whole key")
+      ->type_name("KEY")
+      ->check(not_empty);
   command->add_flag("--yes", args->yes, "Confirm the deletion. Without it, only count the keys");
   AddDryRunFlag(*command, context);
   AddNamespaceOption(*command, args->name_space);

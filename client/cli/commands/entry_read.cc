@@ -209,8 +209,9 @@ void AddEntryListCommand(CLI::App& entry, CommandContext& context) {
   CLI::App* list =
       AddVerb(entry, context, "list", "List or count keys in order", RunEntryList, args);
   list->add_option("--prefix", args->prefix, "List only keys with this prefix");
-  list->add_option("--start", args->start, "List only keys from this one on")->type_name("KEY");
-  list->add_option("--end", args->end, "List only keys before this one")->type_name("KEY");
+  list->add_option("--start", args->start, "List only keys from this whole key on")
+      ->type_name("KEY");
+  list->add_option("--end", args->end, "List only keys before this whole key")->type_name("KEY");
   list->add_option("--after", args->after, "Continue a list after this item")->type_name("KEY");
   list->add_flag("--reverse", args->reverse, "List the last key first");
   list->add_option("--delimiter", args->delimiter,

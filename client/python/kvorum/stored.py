@@ -104,6 +104,7 @@ async def scan(client: "BaseClient", prefix: str = "", *, start: str = "", end: 
                namespace: str = "") -> Page:
     """Reads the entries under a prefix from `start` up to but excluding `end`, as they were at one moment.
 
+    start, end: whole keys, which include the prefix. An empty one is no bound.
     after: continue after this item, usually the `next_after` of the previous page.
     limit: return at most this many items (1 to 10,000), and about 1 MiB.
     delimiter: fold the keys that contain it after the prefix into `prefixes`, like directories.
@@ -123,7 +124,7 @@ async def scan(client: "BaseClient", prefix: str = "", *, start: str = "", end: 
 
 async def count(client: "BaseClient", prefix: str = "", *, start: str = "", end: str = "", delimiter: str = "",
                 namespace: str = "") -> int:
-    """Returns the number of items that `scan` would return."""
+    """Returns the number of items that `scan` would return. `start` and `end` are whole keys."""
     selection = v1.ListSelection(start=start, end=end, delimiter=delimiter, count_only=True)
     pages = await read_pages(client, v1.ListEntriesRequest(namespace=namespace, prefix=prefix, selection=selection))
     return sum(page.count for page in pages)

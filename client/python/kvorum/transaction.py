@@ -75,7 +75,7 @@ class Transaction(Generic[R]):
         return self._add(v1.Operation(delete_entries=v1.DeleteEntriesRequest(names=names)))
 
     def delete_range(self, prefix: str = "", *, start: str = "", end: str = "") -> "Transaction[R]":
-        """Deletes the entries of a range, except locks."""
+        """Deletes the entries of a range, except locks. `start` and `end` are whole keys, or empty for no bound."""
         return self._add(_range_deletion(self._namespace, prefix, start, end))
 
     def commit(self) -> R:
@@ -111,6 +111,7 @@ async def delete_range(client: "BaseClient", prefix: str = "", *, start: str = "
                        guard: v1.Precondition | None = None) -> int:
     """Deletes the entries of a range atomically, except locks. Returns how many it deleted.
 
+    `start` and `end` are whole keys, which include the prefix. An empty one is no bound.
     If there are more than 10,000, it fails with POLICY_VIOLATION and deletes nothing.
     """
     request = v1.CommitRequest(preconditions=[] if guard is None else [guard],

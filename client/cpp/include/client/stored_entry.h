@@ -42,6 +42,7 @@ struct EntryLookup {
 };
 
 // The keys that begin with `prefix` and lie within the bounds, in the order of their UTF-8 bytes.
+// A bound is a whole key, so it includes the prefix.
 struct KeyRange {
   std::string prefix;
   std::string start;  // inclusive; empty for no bound

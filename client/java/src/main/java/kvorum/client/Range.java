@@ -4,7 +4,7 @@ import kvorum.v1.EntryOuterClass.KeyRange;
 
 /**
  * The keys that begin with a prefix and lie within bounds, in the order of their UTF-8 bytes. An
- * empty string stands for no restriction.
+ * empty string stands for no restriction. A bound is a whole key, so it includes the prefix.
  *
  * @param start inclusive
  * @param end exclusive
