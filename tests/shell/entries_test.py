@@ -71,6 +71,17 @@ class EntriesTest(ShellCase):
         for flags in ("--ttl 5", "--ttl 0s", "--ttl ''", "--ttl 5s --session s"):
             self.ctl(f"entry put k v {flags}", 2)
 
+    def test_a_put_keeps_the_owner_or_the_value_or_warns(self) -> None:
+        self.ctl("entry put u 1 --keep-owner", 3)
+        self.ctl("entry put u 1")
+        self.assertNotIn("warning", self.ctl("entry put u --keep-value --ttl 1h 2>&1"))
+        self.assertEqual(self.ask("entry get u")["entry"]["value"], b64encode(b"1").decode())
+        self.ctl("entry put u 2 --keep-owner")
+        self.assertIn("expires_in", self.ask("entry get u")["entry"])
+        self.assertIn("is now permanent", self.ctl("entry put u 3 2>&1"))
+        for flags in ("4 --keep-value", "4 --keep-owner --ttl 5s"):
+            self.ctl(f"entry put u {flags}", 2)
+
     def test_a_range_is_deleted_in_one_commit_and_needs_yes(self) -> None:
         self.fill("r", ["a", "b", "c", "d"])
         delete = "entry delete-range --namespace r"

@@ -27,6 +27,8 @@ struct EntryArgs {
   std::optional<int64_t> ttl_seconds;
   bool may_be_done = false;  // --if-not-exists, --if-exists
   bool raw = false;
+  bool keeps_owner = false;
+  bool keeps_value = false;
   std::string name_space;
   std::optional<int32_t> owner_broker;
   std::optional<int64_t> owner_epoch;
@@ -57,23 +59,28 @@ Reading<std::string> ReadValue(const CommandContext& context, const EntryArgs& a
   return text;
 }
 
-v1::PutExpiringEntryRequest AsExpiringPut(v1::PutEntryRequest put, int64_t ttl_seconds) {
-  v1::PutExpiringEntryRequest expiring;
-  expiring.set_namespace_(put.namespace_());
-  expiring.set_key(put.key());
-  expiring.set_value(std::move(*put.mutable_value()));
+// Converts `put` to a request that can have a time to live.
+template <typename Request>
+Request WithTtl(v1::PutEntryRequest put, const EntryArgs& args) {
+  Request request;
+  request.set_namespace_(put.namespace_());
+  request.set_key(put.key());
+  request.set_value(std::move(*put.mutable_value()));
   if (put.has_expected_version()) {
-    expiring.set_expected_version(put.expected_version());
+    request.set_expected_version(put.expected_version());
   }
-  expiring.mutable_ttl()->set_seconds(ttl_seconds);
-  return expiring;
+  if (args.ttl_seconds.has_value()) {
+    request.mutable_ttl()->set_seconds(*args.ttl_seconds);
+  }
+  return request;
 }
 
-v1::PutEntryResponse AsPutResponse(const v1::PutExpiringEntryResponse& expiring) {
+template <typename Response>
+v1::PutEntryResponse AsPutResponse(const Response& other) {
   v1::PutEntryResponse response;
-  *response.mutable_header() = expiring.header();
-  response.set_version(expiring.version());
-  *response.mutable_stats() = expiring.stats();
+  *response.mutable_header() = other.header();
+  response.set_version(other.version());
+  *response.mutable_stats() = other.stats();
   return response;
 }
 
@@ -83,10 +90,12 @@ Result<Response> CommitEntryWrite(const CommandContext& context, const EntryArgs
                                   v1::Operation operation) {
   v1::CommitRequest request;
   *request.add_operations() = std::move(operation);
-  v1::Precondition::EntryWrites& writes = *request.add_preconditions()->mutable_entry_writes();
-  writes.set_namespace_(args.name_space);
-  writes.set_key(args.key);
-  writes.set_write_count(*args.expected_writes);
+  if (args.expected_writes.has_value()) {
+    v1::Precondition::EntryWrites& writes = *request.add_preconditions()->mutable_entry_writes();
+    writes.set_namespace_(args.name_space);
+    writes.set_key(args.key);
+    writes.set_write_count(*args.expected_writes);
+  }
   *request.mutable_options() = context.MakeWriteOptions();
   const Result<v1::CommitResponse> answer = context.client->Commit(std::move(request));
   if (!answer.ok()) {
@@ -95,8 +104,9 @@ Result<Response> CommitEntryWrite(const CommandContext& context, const EntryArgs
   Response response;
   if constexpr (std::is_same_v<Response, v1::PutEntryResponse>) {
     for (const v1::OperationResult& result : answer->results()) {
-      response =
-          result.has_put_entry() ? result.put_entry() : AsPutResponse(result.put_expiring_entry());
+      response = result.has_put_entry()      ? result.put_entry()
+                 : result.has_update_entry() ? AsPutResponse(result.update_entry())
+                                             : AsPutResponse(result.put_expiring_entry());
     }
   }
   *response.mutable_header() = answer->header();
@@ -107,12 +117,17 @@ Result<Response> CommitEntryWrite(const CommandContext& context, const EntryArgs
 Result<v1::PutEntryResponse> SendPut(const CommandContext& context, const EntryArgs& args,
                                      v1::PutEntryRequest put) {
   v1::Operation operation;
-  if (args.ttl_seconds.has_value()) {
-    *operation.mutable_put_expiring_entry() = AsExpiringPut(std::move(put), *args.ttl_seconds);
+  if (args.keeps_owner || args.keeps_value) {
+    *operation.mutable_update_entry() = WithTtl<v1::UpdateEntryRequest>(std::move(put), args);
+    operation.mutable_update_entry()->set_keep_owner(args.keeps_owner);
+    operation.mutable_update_entry()->set_keep_value(args.keeps_value);
+  } else if (args.ttl_seconds.has_value()) {
+    *operation.mutable_put_expiring_entry() =
+        WithTtl<v1::PutExpiringEntryRequest>(std::move(put), args);
   } else {
     *operation.mutable_put_entry() = std::move(put);
   }
-  if (args.expected_writes.has_value()) {
+  if (args.expected_writes.has_value() || operation.has_update_entry()) {
     return CommitEntryWrite<v1::PutEntryResponse>(context, args, std::move(operation));
   }
   if (operation.has_put_entry()) {
@@ -157,6 +172,12 @@ ExitCode Put(const CommandContext& context, const EntryArgs& args) {
       error.message += fmt::format("; a value has {} at most", kMaxEntryValueSize);
     }
     return context.Fail(error);
+  }
+  if (answer->made_permanent()) {
+    context.err << Format(
+        "warning: {} had an owner or a time to live, and is now permanent; --keep-owner keeps "
+        "them\n",
+        args.key);
   }
   if (context.json()) {
     context.PrintJson(*answer);
@@ -270,6 +291,15 @@ CLI::Option* AddTimeToLive(CLI::App& put, const SharedEntryArgs& args) {
       ->type_name("DURATION");
 }
 
+void AddKeepFlags(CLI::App& put, const SharedEntryArgs& args) {
+  put.add_flag("--keep-owner", args->keeps_owner,
+               "Keep the session, broker or remaining time to live of the existing entry")
+      ->excludes("--owner-broker", "--session", "--ttl", "--if-not-exists");
+  put.add_flag("--keep-value", args->keeps_value,
+               "Keep the value of the existing entry, for example to set a new --ttl")
+      ->excludes("VALUE", "--value-file", "--owner-broker", "--session", "--if-not-exists");
+}
+
 void AddDeleteOptions(CLI::App& remove, const SharedEntryArgs& args) {
   CLI::Option* key = remove.add_option("KEY", args->key, "Specify the key");
   remove.add_option("--expected-version", args->expected_version, "Delete only this version");
@@ -338,6 +368,7 @@ void AddEntryCommands(CLI::App& app, CommandContext& context) {
   owner->needs(epoch);
   epoch->needs(owner);
   AddTimeToLive(*put, args)->excludes("--owner-broker", "--session");
+  AddKeepFlags(*put, args);
   AddNamespaceOption(*put, args->name_space);
 
   AddEntryGetCommand(*entry, context);
