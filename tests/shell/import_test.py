@@ -177,6 +177,25 @@ class ImportTest(ShellCase):
         self.ctl("entry limit --namespace tight --max-entries 1")
         self.ctl(f"{run} --overwrite", 0, made_up_dump([(b"a", b"2")]))
 
+    def test_the_limit_of_the_store_is_checked_first(self):
+        run, dump = "entry import - --namespace last", made_up_dump([(b"a", b"1"), (b"b", b"1")])
+        used = int(self.ask("entry namespaces")["store"]["entry_count"])
+        self.addCleanup(self.ctl, "entry limit --store --max-entries default")
+        self.ctl(f"entry limit --store --max-entries {used + 1}")
+        self.assertIn("the store would grow by 2 entries", self.ctl(f"{run} --dry-run", 1, dump))
+        self.ctl(f"entry limit --store --max-entries {used + 2}")
+        self.ctl(run, 0, dump)
+
+    def test_an_expiring_entry_is_not_the_same_and_numbers_can_be_quoted(self):
+        run = "entry import - --namespace quoted"
+        dump = json.dumps({"header": {"revision": "9", "cluster_id": str(2**64 - 1)}, "count": "2", "kvs": [
+            {"key": "YQ==", "value": "MQ==", "mod_revision": "8", "lease": "0"}, {"key": "Yg==", "lease": "7"}]})
+        self.ctl("entry put --namespace quoted a 1 --ttl 1h")
+        self.assertIn("time to live", self.ctl(run, 4, dump))
+        self.assertIn("update=1 delete=0 same=0 skip=1", self.ctl(f"{run} --overwrite", 0, dump))
+        self.assertNotIn("expires_in", self.ask("entry get --namespace quoted a")["entry"])
+        self.assertIn("not a valid integer", self.ctl(run, 2, dump.replace('"8"', '"8x"')))
+
     def test_what_is_no_whole_dump_changes_nothing(self):
         run = "entry import - --namespace bad"
         good = made_up_dump([(b"k", b"v")])

@@ -9,6 +9,7 @@
 #include <stdexcept>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
 #include "client/cli/json_error.h"
 #include "client/common/text/text_decoder.h"
 
@@ -39,18 +40,30 @@ std::string FromBase64(const std::string& text) {
   return bytes;
 }
 
+// Returns 0 if the field is missing. etcd's JSON gateway, and some tools, quote 64-bit numbers.
+template <typename Number = int64_t>
+Number ReadNumber(const nlohmann::json& object, const char* name) {
+  if (!object.contains(name) || !object[name].is_string()) {
+    return object.value(name, Number{0});
+  }
+  Number number = 0;
+  RefuseDumpIf(!absl::SimpleAtoi(object[name].get<std::string>(), &number),
+               "a quoted number is not a valid integer");
+  return number;
+}
+
 ForeignKey ReadEtcdKey(const nlohmann::json& pair) {
   return {.key = FromBase64(pair.at("key").get<std::string>()),
           .value = FromBase64(pair.value("value", "")),
-          .is_ephemeral = pair.value("lease", int64_t{0}) != 0,
-          .revision = pair.value("mod_revision", int64_t{0})};
+          .is_ephemeral = ReadNumber(pair, "lease") != 0,
+          .revision = ReadNumber(pair, "mod_revision")};
 }
 
 ForeignDump ReadEtcdHeader(const nlohmann::json& header) {
-  const auto revision = header.at("revision").get<int64_t>();
+  const int64_t revision = ReadNumber(header, "revision");
   RefuseDumpIf(revision < 1 || revision == INT64_MAX, "its revision is not a valid etcd revision");
   return {.source = fmt::format("etcd at revision {}", revision),
-          .etcd_cluster = header.value("cluster_id", uint64_t{0}),
+          .etcd_cluster = ReadNumber<uint64_t>(header, "cluster_id"),
           .etcd_revision = revision};
 }
 
@@ -60,7 +73,7 @@ ForeignDump ReadEtcdRange(std::string_view text) {
   for (const nlohmann::json& pair : json["kvs"]) {
     dump.keys.push_back(ReadEtcdKey(pair));
   }
-  RefuseDumpIf(json.value("more", false) || json.value("count", size_t{0}) > dump.keys.size(),
+  RefuseDumpIf(json.value("more", false) || ReadNumber<uint64_t>(json, "count") > dump.keys.size(),
                "etcd has more keys than it printed; run etcdctl get without --limit");
   return dump;
 }

@@ -38,6 +38,10 @@ Result<ImportLimits> FindImportLimits(const CommandContext& context,
   }
   if (!listed->has_store()) {
     limits.max_entries = limits.max_bytes = ImportLimits::kUnknown;
+  } else {
+    const v1::ListEntryNamespacesResponse::Namespace& store = listed->store();
+    limits.free_entries = std::max<int64_t>(store.max_entry_count() - store.entry_count(), 0);
+    limits.free_bytes = std::max<int64_t>(store.max_size_bytes() - store.size_bytes(), 0);
   }
   // A namespace without entries is not listed, so its limits follow from the changed ones.
   using Record = v1::EntryLimitsRecord;

@@ -17,6 +17,9 @@ struct ImportLimits {
   int64_t max_value_bytes = int64_t{64} << 10;
   int64_t max_entries = 100'000;
   int64_t max_bytes = int64_t{64} << 20;
+  // The growth that the limits of the whole store allow.
+  int64_t free_entries = kUnknown;
+  int64_t free_bytes = kUnknown;
 };
 
 // A limit is kUnknown if the caller may not see it.

@@ -63,11 +63,12 @@ void PlanPresentEntry(const ImportArgs& args, const v1::Entry& entry, ImportPlan
   ImportStep& step = plan.steps[key];
   if (LivesWithSession(entry)) {
     step = {ImportAction::kConflict, "the entry is ephemeral"};
-  } else if (change->second == entry.value()) {
+  } else if (change->second == entry.value() && !entry.has_expires_in()) {
     step = {ImportAction::kSame, ""};
   } else {
-    step = {args.overwrites ? ImportAction::kUpdate : ImportAction::kConflict,
-            "the entry has another value"};
+    step = {
+        args.overwrites ? ImportAction::kUpdate : ImportAction::kConflict,
+        entry.has_expires_in() ? "the entry has a time to live" : "the entry has another value"};
   }
   if (step.action != ImportAction::kUpdate) {
     plan.changes.erase(change);
@@ -92,6 +93,13 @@ std::string FindExcess(const EntryChanges& changes, const v1::ListEntriesRespons
       ++count;
       bytes += std::ssize(key) + std::ssize(*value);
     }
+  }
+  const int64_t added_count = count - present.entries_size();
+  if (added_count > limits.free_entries || bytes - present_bytes > limits.free_bytes) {
+    return fmt::format(
+        "the store would grow by {} entries of {} bytes, but its limit allows {} more entries and "
+        "{} more bytes",
+        added_count, bytes - present_bytes, limits.free_entries, limits.free_bytes);
   }
   // A limit below the current use refuses only growth.
   return count <= std::max<int64_t>(limits.max_entries, present.entries_size()) &&
