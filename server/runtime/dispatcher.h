@@ -192,6 +192,32 @@ inline void EnqueueRenewal(NodeRunner& runner, Lane lane, QueuedRenewals::Call c
       owner);
 }
 
+// Like Enqueue, for requests that have arrived together and share `turn`. `owner` is their
+// NodeRunner::KeyOf.
+template <typename Kind, typename Done>
+void EnqueueInTurn(NodeRunner& runner, EventLoop::Turn& turn, uint64_t owner, const Kind& kind,
+                   Lane lane, const RequestMeter& meter, typename Kind::Request request,
+                   RequestContext context, Done done) {
+  // The time in the queue is measured for one request in 16.
+  thread_local uint32_t calls = 0;
+  const TimePoint queued = calls++ % 16 == 0 ? meter.begin : TimePoint();
+  runner.Call(
+      turn, lane, std::move(done),
+      [handle = kind.handle, request = std::move(request), context = std::move(context), queued,
+       &observer = meter.observer](Node& node, Now now, auto reply) mutable {
+        if (queued != TimePoint()) {
+          observer.OnDequeued(ReadSteadyTime() - queued);
+        }
+        if (context.is_cancelled()) {
+          // A caller takes a bare status for a refusal, which does not come from the loop.
+          reply(absl::StatusOr<typename Kind::Reply>(CallCancelled()));
+          return;
+        }
+        (node.requests().*handle)(now, std::move(request), context, std::move(reply));
+      },
+      owner);
+}
+
 // Queues an admitted request for the node loop. `done` is called once with the reply, on that loop,
 // or inside this call if the request is refused. Any thread.
 template <typename Kind, typename Done>
@@ -203,25 +229,10 @@ void Enqueue(NodeRunner& runner, const Kind& kind, Lane lane, const RequestMeter
       return;
     }
   }
-  // The time in the queue is measured for one request in 16.
-  thread_local uint32_t calls = 0;
-  const TimePoint queued = calls++ % 16 == 0 ? meter.begin : TimePoint();
   const uint64_t owner = NodeRunner::KeyOf(context.owner());
   EventLoop::Turn turn = runner.ShareTurn(context.may_run_in_place);
-  runner.Call(
-      turn, lane, std::move(done),
-      [handle = kind.handle, request = std::move(request), context = std::move(context), queued,
-       &observer = meter.observer](Node& node, Now now, auto reply) mutable {
-        if (queued != TimePoint()) {
-          observer.OnDequeued(ReadSteadyTime() - queued);
-        }
-        if (context.is_cancelled()) {
-          reply(CallCancelled());
-          return;
-        }
-        (node.requests().*handle)(now, std::move(request), context, std::move(reply));
-      },
-      owner);
+  EnqueueInTurn(runner, turn, owner, kind, lane, meter, std::move(request), std::move(context),
+                std::move(done));
 }
 
 // Admits a request from any listener and queues it. It is charged to its owner until `done` is

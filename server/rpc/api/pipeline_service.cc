@@ -234,17 +234,9 @@ class PipelineServiceImpl::Pipeline final
       if (!reply.is_admitted && !AdmitAlone(reply, refusal)) {
         return;
       }
-      service_.runner_.Call(
-          turn, Lane::kClient, reply,
-          [context = std::move(known), message = std::move(request)](Node& node, Now now,
-                                                                     auto done) mutable {
-            if (context.is_cancelled()) {
-              done(absl::StatusOr<controller::CommandReply>(CallCancelled()));
-            } else {
-              node.requests().HandleCommand(now, std::move(message), context, std::move(done));
-            }
-          },
-          owner_key_);
+      EnqueueInTurn(service_.runner_, turn, owner_key_, KindOf<v1::PutEntryRequest>(),
+                    Lane::kClient, {service_.observer_, method, reply.request_class, reply.begin},
+                    std::move(request), std::move(known), reply);
     };
     switch (write.request_case()) {
       case v1::PipelinedWrite::kCommit:
