@@ -13,7 +13,7 @@ option(KVORUM_INSTALL "Install the client library, its headers and the schema" $
 option(KVORUM_BUILD_TESTS "Build tests, simulator and benchmarks" ON)
 option(KVORUM_WERROR "Treat warnings in Kvorum's code as errors" OFF)
 option(KVORUM_PRECOMPILE "Use precompiled headers, in an unoptimized build with Clang" OFF)
-option(KVORUM_OPTIMIZED_COPIES "Optimize the tests that only compute, in an unoptimized build" OFF)
+option(KVORUM_OPTIMIZE_CORE "Optimize the simulator and its libraries, in an unoptimized build" OFF)
 option(KVORUM_MUTANTS "Build in the known bugs that tests must notice; never for use" OFF)
 set(KVORUM_PACKAGER "Kvorum <kvorum@localhost>" CACHE STRING "Maintainer of Debian packages built here")
 option(KVORUM_FUZZ "Build the fuzzer of the parsers alone, with clang" OFF)

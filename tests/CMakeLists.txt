@@ -9,7 +9,7 @@ set(KVORUM_TEST_OPTIONS -O0)
 if(NOT KVORUM_SANITIZE)
   add_compile_options($<$<CONFIG:RelWithDebInfo>:-g0>)  # a failed assertion names its own line
 endif()
-include(optimized_copies.cmake)
+include(optimized_core.cmake)
 kvorum_precompile(kvorum_test_precompiled HEADERS gmock/gmock.h gtest/gtest.h DEPS GTest::gmock)
 # All that ctest runs.
 add_custom_target(tested)

@@ -21,7 +21,9 @@ PATH = ":".join(folder for folder in os.get_exec_path() if not shutil.which("kvo
 
 
 def start_quickstart(box: Sandbox, command: str) -> None:
-    terminal = Terminal(box, TOP, PATH=PATH, KVORUM_WERROR=USER_ENVIRONMENT.get("KVORUM_WERROR", ""))
+    # These keep the build that CI already has.
+    settings = {name: USER_ENVIRONMENT.get(name, "") for name in ("KVORUM_WERROR", "KVORUM_OPTIMIZE_CORE")}
+    terminal = Terminal(box, TOP, PATH=PATH, **settings)
     box.callback(terminal.shell.wait)
     box.callback(terminal.signal_all, signal.SIGTERM)
     terminal.start(f"exec {command}")

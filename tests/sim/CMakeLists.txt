@@ -9,8 +9,7 @@ list(APPEND SIM_SERVICE_SOURCES ${PROJECT_SOURCE_DIR}/client/cpp/src/lease_state
 kvorum_binary(kvorum_sim SOURCES ${SIM_SOURCES} ${SIM_KAFKA_SOURCES} ${SIM_SERVICE_SOURCES}
               DEPS kvorum_identity kvorum_kafka_front kvorum_node kvorum_storage_memory CLI11::CLI11)
 target_include_directories(kvorum_sim PRIVATE ${PROJECT_SOURCE_DIR}/client/cpp/include)
-kvorum_optimize(kvorum_sim kvorum_storage_types kvorum_storage_memory kvorum_raft kvorum_publish kvorum_node
-                kvorum_kafka_view kvorum_kafka_front)
+kvorum_optimize(kvorum_sim)
 add_dependencies(tested kvorum_sim)
 
 kvorum_test(sim_service_failures_test LABEL sim DEPS kvorum_controller
@@ -26,7 +25,7 @@ add_dependencies(tested sim_placement_test)
 kvorum_background_test(sim_placement sim $<TARGET_FILE:sim_placement_test> --gtest_filter=PlacementTest.*)
 
 # With a sanitizer or without optimization, a run takes many times as long, so the tests use fewer seeds.
-if(KVORUM_SANITIZE OR (CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT KVORUM_OPTIMIZED_COPIES))
+if(KVORUM_SANITIZE OR (CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT KVORUM_OPTIMIZE_CORE))
   set(few_seeds TRUE)
 endif()
 
