@@ -25,6 +25,12 @@ def save(programs: Path, released: Path, backup: Path) -> None:
             controller.ask(command).check_returncode()
 
 
+def subtract(usage: dict[str, Any], entries: list[dict[str, Any]]) -> None:
+    size = sum(len(entry["key"].encode()) + len(base64.b64decode(entry["value"])) for entry in entries)
+    usage["entry_count"] = str(int(usage["entry_count"]) - len(entries))
+    usage["size_bytes"] = str(int(usage["size_bytes"]) - size)
+
+
 def without_sessions(answers: dict[str, Any]) -> dict[str, Any]:
     """Returns the answers without the entries that sessions own. Asking for such an entry must fail."""
     owned = [entry for answer in answers.values() for entry in answer.get("entries", []) if entry.get("session_id")]
@@ -32,12 +38,18 @@ def without_sessions(answers: dict[str, Any]) -> dict[str, Any]:
         if answer.get("entry", {}).get("session_id"):
             answers[question] = None
         elif "entries" in answer:
-            answer["entries"] = [entry for entry in answer["entries"] if entry not in owned]
-        for namespace in answer.get("namespaces", []):
+            gone = [entry for entry in answer["entries"] if entry in owned]
+            answer["entries"] = [entry for entry in answer["entries"] if entry not in gone]
+            for counted in answer, answer.get("state", {}):
+                if "count" in counted:
+                    counted["count"] = str(int(counted["count"]) - len(gone))
+        for namespace in list(answer.get("namespaces", [])):
             gone = [entry for entry in owned if entry["namespace"] == namespace["name"]]
-            size = sum(len(entry["key"].encode()) + len(base64.b64decode(entry["value"])) for entry in gone)
-            namespace["entry_count"] = str(int(namespace["entry_count"]) - len(gone))
-            namespace["size_bytes"] = str(int(namespace["size_bytes"]) - size)
+            subtract(namespace, gone)
+            if gone and namespace["entry_count"] == "0":
+                answer["namespaces"].remove(namespace)
+        if "store" in answer:
+            subtract(answer["store"], owned)
     return answers
 
 

@@ -11,8 +11,9 @@ from typing import Any, Iterator
 
 from programs import Controller, released_data
 
-# These fields hold ages, or values that can grow between releases.
-VOLATILE = {"last_heartbeat_age_ms", "header", "max_level", "supported_max_level", "max_supported_level"}
+# These fields hold ages, remaining times, the position of a read, or values that can grow between releases.
+VOLATILE = {"last_heartbeat_age_ms", "expires_in", "header", "position", "max_level", "supported_max_level",
+            "max_supported_level"}
 
 
 def missing(old: Any, new: Any, where: str) -> Iterator[str]:
