@@ -48,7 +48,7 @@ java=(
     libgrpc-java libprotobuf-java libnetty-java libperfmark-java libgoogle-gson-java
     libgoogle-common-protos-java libanimal-sniffer-java libvavr0-java
 )
-core=(default-jdk-headless maven openssl curl iproute2 procps strace python3-grpcio python3-protobuf)
+core=(openssl curl iproute2 procps strace python3-grpcio python3-protobuf)
 testing=(
     "${core[@]}" "${java[@]}" junit4 zsh fish zookeeper mypy python3-typeshed
     python3-pip python3-setuptools python3-wheel

@@ -85,17 +85,9 @@ foreach(folder ${TEST_FOLDERS})
   endif()
 endforeach()
 
-# The programs that each group of tests needs.
+# The programs of the first tier of tiers.txt.
 if(TARGET integration_test)
-  set(extended_only birth_test balance_test kvorum_sim sim_placement_test kafka_codec_tool failover_time_test
-                    torture_test)
-  get_target_property(core tested MANUALLY_ADDED_DEPENDENCIES)
-  list(REMOVE_ITEM core ${extended_only})
-  add_custom_target(core_tests)
-  add_dependencies(core_tests ${core})
-  add_custom_target(extended_tests)
-  add_dependencies(extended_tests ${extended_only} released_api small_broker shard_node node_driver)
-  if(TARGET kvorum_etcd_proto)  # the linter needs its headers
-    add_dependencies(extended_tests kvorum_etcd_proto)
-  endif()
+  add_custom_target(first_tier)
+  add_dependencies(first_tier raft_unit_test raft_protocol_test raft_scenario_test storage_unit_test storage_test
+                   metadata_unit_test controller_test node_test integration_test locks_test store_driver node_driver)
 endif()

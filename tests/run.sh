@@ -1,49 +1,57 @@
 #!/usr/bin/env bash
-# Installs the missing tools, builds and runs tests. Slow tests and linters are never included.
+# Installs the missing tools, and builds and runs a tier of tests/tiers.txt. Slow tests and linters are never included.
 #
-# Usage: tests/run.sh [--quick | --release] [--all | --extended] [CTEST_OPTION ...]
-#   (default)    the C++ unit and process tests, the Python client, and one switch with stock Kafka
-#   --extended   the other tests
-#   --all        both groups
-#   --quick      use the build that optimizes only the simulator and similar tests
+# Usage: tests/run.sh [--quick | --release] [--ci | --all | --extended] [CTEST_OPTION ...]
+#   (default)    the first tier: consensus, storage, the state machine, and a few tests of real processes
+#   --ci         the tests of every submission
+#   --all        all tiers
+#   --extended   all tiers but the first
+#   --quick      use the build that optimizes at most the simulator and its libraries
 #   --release    use the optimized build; this is the default with --extended and --all
-# A selection, such as -L kafka or -R NAME, searches both groups. -R alone builds only what its tests need, and installs
-# only the default group's tools. `deploy/install-deps.sh --test` adds the others.
+# A selection, such as -L kafka or -R NAME, searches all tiers. -R alone builds only what its tests need, and installs
+# only the first tier's tools. `deploy/install-deps.sh --test` adds the others.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source tests/tools/phases.sh
 
 preset=
-group=core
+tier=first
 options=()
 for argument; do
     case $argument in
-        -h | --help) sed -n '2,11s/^# \{0,1\}//p' tests/run.sh && exit 0 ;;
+        -h | --help) sed -n '2,12s/^# \{0,1\}//p' tests/run.sh && exit 0 ;;
         --quick | --release) preset=${argument#--} ;;
-        --all | --extended) preset=${preset:-release} group=${argument#--} ;;
+        --ci) tier=ci ;;
+        --all | --extended) preset=${preset:-release} tier=${argument#--} ;;
         -R | --tests-regex*)
-            [[ $group != core ]] || group=named
+            [[ $tier != first ]] || tier=named
             options+=("$argument")
             ;;
         -L | -I | --label-regex* | --tests-information*)
-            [[ $group != core ]] || group=all
+            [[ $tier != first ]] || tier=all
             options+=("$argument")
             ;;
         *) options+=("$argument") ;;
     esac
 done
 preset=${preset:-quick}
-case $group in
-    named) tools=--core labels=(--label-exclude 'slow|lint') ;;
-    core) tools=--core target=core_tests labels=(--label-exclude 'slow|lint|extended') ;;
-    extended) tools=--test target=extended_tests labels=(--label-exclude 'slow|lint' --label-regex extended) ;;
-    all) tools=--test target=all labels=(--label-exclude 'slow|lint') ;;
+
+if [[ $tier == first || $tier == named ]]; then
+    phase install deploy/install-deps.sh --core
+else
+    phase install deploy/install-deps.sh --test
+fi
+selection=(--label-exclude 'slow|lint')
+case $tier in
+    first | ci) selection+=(--tests-regex "$(tests/tools/tiers.py "$tier")") ;;
+    extended) selection+=(--exclude-regex "$(tests/tools/tiers.py first)") ;;
 esac
 
-phase install deploy/install-deps.sh "$tools"
-if [[ $group == named ]]; then
+if [[ $tier == first ]]; then
+    phase build deploy/build.sh "$preset" first_tier
+elif [[ $tier == named ]]; then
     phase configure deploy/build.sh "$preset" kvorum_protos
-    needed=$(tests/tools/needed_targets.py "build/$preset" "${labels[@]}" "${options[@]}")
+    needed=$(tests/tools/needed_targets.py "build/$preset" "${selection[@]}" "${options[@]}")
     if [[ -z $needed ]]; then
         echo "run.sh: no test matches. Slow tests are excluded, and tests/quick.sh SUITE.CASE runs a unit case." >&2
         exit 2
@@ -53,9 +61,9 @@ if [[ $group == named ]]; then
 else
     # Kafka downloads during the build. If that fails, the first test that needs it reports the reason.
     deploy/kafka/fetch.sh "$(<deploy/kafka/newest-version)" >/dev/null 2>&1 &
-    phase build deploy/build.sh "$preset" "$target"
+    KVORUM_OPTIMIZE_CORE=ON phase build deploy/build.sh "$preset" all
     wait
 fi
-phase tests tests/tools/run_ctest.py --preset "$preset" "${labels[@]}" --parallel "$(test_slots)" "${options[@]}"
-[[ $group != core ]] || echo "tests/run.sh --all adds the simulator, the comparisons with KRaft, the Java client, the web UI,
-the runbooks, the deployment files and the checks of earlier releases. It installs more tools, and takes much longer."
+phase tests tests/tools/run_ctest.py --preset "$preset" "${selection[@]}" --parallel "$(test_slots)" "${options[@]}"
+[[ $tier != first ]] || echo "tests/run.sh --ci adds the simulator, the other libraries, Kafka and the checks of earlier releases.
+It installs more tools, and takes much longer. CONTRIBUTING.md lists all tiers."

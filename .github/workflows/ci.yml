@@ -26,9 +26,9 @@ jobs:
       fail-fast: false
       matrix:
         part: >-
-          ${{ fromJSON(github.event_name == 'pull_request' && '["unit", "lint"]'
-          || github.ref_type == 'tag' && '["tests", "lint", "readme", "optimized"]'
-          || '["tests", "lint", "readme"]') }}
+          ${{ fromJSON(github.event_name == 'pull_request' && '["tests", "lint"]'
+          || github.ref_type == 'tag' && '["all-tests", "lint", "readme", "optimized"]'
+          || '["all-tests", "lint", "readme"]') }}
     container:
       image: debian:13
       options: --privileged --init # the tests create namespaces and mount file systems
@@ -49,11 +49,11 @@ jobs:
             ~/.cache/kvorum
             ~/.cache/go-build
             ~/.cache/staticcheck
-          # Pull requests start from the cache that the part `tests` has saved on main.
+          # Pull requests start from the cache that the part `all-tests` has saved on main.
           key: ${{ matrix.part }}-${{ github.sha }}
           restore-keys: |
             ${{ matrix.part }}-
-            tests-
+            all-tests-
       - run: .ci/run ${{ matrix.part }}
 
   nightly:

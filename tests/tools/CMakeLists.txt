@@ -5,6 +5,10 @@ foreach(check check_layers check_citations check_citations_test check_mutants ca
   set_tests_properties(${check} PROPERTIES LABELS unit)
 endforeach()
 set_tests_properties(lint_test PROPERTIES LABELS lint)
+if(NOT KVORUM_SANITIZE AND NOT KVORUM_MUTANTS)  # those builds lack some tests
+  add_test(NAME check_tiers COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/check_tiers.py ${CMAKE_BINARY_DIR})
+  set_tests_properties(check_tiers PROPERTIES LABELS unit)
+endif()
 add_executable(skipping_gtest skipping_gtest.cc)
 target_link_libraries(skipping_gtest PRIVATE GTest::gtest_main kvorum_flags)
 add_dependencies(tested skipping_gtest)

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Checks what tests/run.sh and tests/quick.sh install, build and run, in a small project with the same layout."""
 import json
+import re
 import shutil
 import subprocess
 import tempfile
@@ -9,7 +10,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 COPIED = ("tests/run.sh", "tests/quick.sh", "deploy/build.sh", "tests/tools/phases.sh", "tests/tools/needed_targets.py",
-          "tests/tools/run_ctest.py", "tests/tools/flaky_tests.txt", "tests/tools/expected_skips.txt")
+          "tests/tools/run_ctest.py", "tests/tools/flaky_tests.txt", "tests/tools/expected_skips.txt",
+          "tests/tools/tiers.py")
 # Each program is a copy of this script. It has the one case Suite.Case.
 PROGRAM = """#!/bin/sh
 case "$*" in
@@ -39,7 +41,9 @@ FILES = {
         add_custom_target(kvorum_protos)
         foreach(folder server client tests/unit/raft tests/unit/text tests/page tests/locks)
           add_subdirectory(${folder})
-        endforeach()""",
+        endforeach()
+        add_custom_target(first_tier DEPENDS raft_test)""",
+    "tests/tiers.txt": "first raft_*  # a comment\nci text_test\nall page_test\n",
     "server/CMakeLists.txt": "program(kvorumd)",
     "client/CMakeLists.txt": "program(kvorumctl)",
     "tests/unit/raft/CMakeLists.txt": "kvorum_test(raft_test)",
@@ -78,6 +82,13 @@ class RunScriptsTest(unittest.TestCase):
             self.assertEqual(built, programs)
             self.assertRegex(output, r"100% tests passed.* out of 1\n")
             self.assertNotIn("install --test", output)
+
+    def test_a_tier_includes_the_earlier_ones(self) -> None:
+        for flags, tests in (("", "raft"), ("--ci", "raft text"), ("--all --quick", "page raft text"),
+                             ("--extended --quick", "page text")):
+            output, built = self.run_script(f"tests/run.sh {flags}")
+            self.assertEqual(sorted(re.findall(r"(\w+)_test \.+ +Passed", output)), tests.split())
+            self.assertEqual(built == {"raft_test"} and "install --core" in output, not flags)
 
     def test_an_unknown_name_fails_and_builds_nothing(self) -> None:
         output, built = self.run_script("tests/run.sh -R absent", code=2)
