@@ -64,6 +64,7 @@ kvorum_background_test(sim_exhaustive sim ${exhaustive} --max-states 9000)
 kvorum_background_test(sim_exhaustive_diverged sim ${exhaustive} --diverged --max-states 9000)
 kvorum_sim_seeds(sim_kafka sim 300 --base 1 --kafka --require-marks)
 if(NOT few_seeds)
+  kvorum_background_test(sim_commit_seeds sim ${CMAKE_CURRENT_SOURCE_DIR}/commit_seeds.sh $<TARGET_FILE:kvorum_sim>)
   kvorum_sim_seeds(sim_more_kafka slow 300 --base ${daily_base} --kafka)
   kvorum_background_test(sim_large_placement slow $<TARGET_FILE:sim_placement_test> --gtest_filter=Large*)
   # These searches fail unless they are deep enough to commit and to truncate.
