@@ -1,29 +1,35 @@
 #!/usr/bin/env bash
 # Runs the tests that take too long for CI, and reports which parts failed.
 #
-# Usage: tests/nightly.sh [PART ...]    default: all parts
-#   optimized        all tests of CI on the optimized build
-#   asan, tsan       the tests under a sanitizer
+# Usage: tests/nightly.sh [PART ...]    default: all parts but `release`
+#   release          for each release, in at most four hours: all tiers on the archive's build, both sanitizers on the first
+#                    tier and the store, Pulsar, the upgrade from the last release, the fuzzers and 15 minutes of new seeds
+# Each other part is due after a change to the subject in its brackets.
+#   optimized        all tiers on the optimized build [compiler flags]
+#   asan, tsan       the tests under a sanitizer [threads, or the lifetime of objects, outside the store]
 #   slow             noisy neighbour, torture and secured tests, packages, images, and a build of the benchmarks
-#   kafka            fault runs, migration and restore with Kafka brokers
-#   kafka-versions   a fault run with brokers of all supported releases
-#   kafka-suite      Kafka's own integration tests
-#   pulsar           Pulsar's tests of metadata stores, and a Pulsar broker and bookie through failovers
-#   upgrade          a rolling upgrade and rollback from metadata levels 6 to 8 with Kafka brokers, and from 9 with old clients
-#   unsigned-char    the unit tests with -funsigned-char, as on arm64
-#   arm64            the storage tests and a mixed quorum, cross-compiled and emulated
-#   mutants          checks that the tests notice known bugs
-#   fuzz             ten seconds for each parser
-#   debian-12, debian-13   the README's commands in a container of that system
-#   conda            the tests with current libraries, from deploy/environment.yml
-#   kubernetes       the chart and its runbooks on kind, or on the cluster of KVORUM_TEST_KUBECONFIG
+#                    [storage, budgets, TLS, deploy or tests/bench]
+#   kafka            fault runs, migration and restore with Kafka brokers [server/kafka, or the rules for brokers and partitions]
+#   kafka-versions   a fault run with brokers of all supported releases [Kafka's messages, records or releases]
+#   kafka-suite      Kafka's own integration tests [the results of Kafka's admin requests]
+#   pulsar           Pulsar's tests of metadata stores, and a broker and bookie through failovers [the provider or the Java library]
+#   upgrade          rolling upgrades from every level since 6, with Kafka brokers or old clients [records, or calls between controllers]
+#   unsigned-char    the unit tests with -funsigned-char, as on arm64 [a parser or an encoding]
+#   arm64            the storage tests and a mixed quorum, cross-compiled and emulated [storage formats or hashes]
+#   mutants          checks that the tests notice known bugs [the simulator's checks or faults]
+#   fuzz             ten seconds for each parser [a parser]
+#   debian-12, debian-13   the README's commands in a container of that system [dependencies, or those commands]
+#   conda            the tests with current libraries, from deploy/environment.yml [that file, or the use of gRPC]
+#   kubernetes       the chart and its runbooks on kind, or on the cluster of KVORUM_TEST_KUBECONFIG [the chart or its runbooks]
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source tests/tools/phases.sh
 
 all=(optimized asan tsan slow kafka kafka-versions kafka-suite pulsar upgrade unsigned-char arm64 mutants fuzz
     debian-12 debian-13 conda kubernetes)
-usage() { sed -n '2,19s/^# \{0,1\}//p' tests/nightly.sh; }
+# The archive is made from the build of the part `conda`.
+release=(conda release-sanitizers release-pulsar release-upgrade fuzz release-seeds)
+usage() { sed -n '2,23s/^# \{0,1\}//p' tests/nightly.sh; }
 
 ctest_options=(--output-on-failure --no-tests=error --parallel "$(test_slots)")
 
@@ -91,11 +97,20 @@ run_on_kubernetes() {
     fi
 }
 
+unoptimized=(--toolchain "$PWD/deploy/cmake/prefer_clang.cmake" -DKVORUM_WERROR=OFF
+    '-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O0 -DNDEBUG')
+
+# Upgrades commit $1, which is built in build/$2, to the programs in $3 under traffic from its own libraries.
+upgrade_under_old_clients() {
+    build_earlier_release "$1" "$2" "${unoptimized[@]}"
+    cmake --build "build/$2/build/release" --target demo_broker node_driver
+    "build/$2/client/java/build.sh"
+    tests/partitions/service_upgrade_run.py "$3" "build/$2"
+}
+
 run_upgrades() {
     build release
     # Level 8 stays optimized, because the part `kubernetes` makes an image of the same build.
-    local unoptimized=(--toolchain "$PWD/deploy/cmake/prefer_clang.cmake" -DKVORUM_WERROR=OFF
-        '-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O0 -DNDEBUG')
     build_earlier_release 117bb96 level-6 "${unoptimized[@]}"
     tests/kafka/upgrade_run.py build/release/bin build/level-6/build/release/bin
     build_earlier_release edc1e13 level-7 "${unoptimized[@]}"
@@ -103,14 +118,26 @@ run_upgrades() {
     build_earlier_release 26a62a8 level-8
     tests/partitions/service_upgrade_run.py build/release/bin build/level-8
     tests/kafka/life_cycle_run.py build/release/bin --old build/level-8/build/release/bin
-    build_earlier_release e0677a9 level-9 "${unoptimized[@]}"
-    cmake --build build/level-9/build/release --target demo_broker node_driver
-    build/level-9/client/java/build.sh
-    tests/partitions/service_upgrade_run.py build/release/bin build/level-9
+    upgrade_under_old_clients e0677a9 level-9 build/release/bin
+    upgrade_under_old_clients 6ca4fa0 level-10 build/release/bin
+}
+
+run_new_seeds() {
+    local end=$((SECONDS + 15 * 60)) base=$((EPOCHSECONDS * 1000000)) mode
+    for (( ; SECONDS < end; base += 100)); do
+        for mode in --seconds=30 --kafka --services; do
+            build/conda/bin/kvorum_sim --jobs "$(nproc)" --seeds 100 --base "$base" "$mode"
+        done
+    done
 }
 
 run_part() {
     case $1 in
+        # The steps of the part `release`.
+        release-sanitizers) tests/sanitizers.sh -- --tests-regex "$(tests/tools/tiers.py first)|^WritePipelineTest|^KeyValueTest" ;;
+        release-pulsar) deploy/conda.sh tests/tools/run_ctest.py --test-dir build/conda "${ctest_options[@]}" --tests-regex '^pulsar_' ;;
+        release-upgrade) upgrade_under_old_clients 6ca4fa0 level-10 build/conda/bin ;;
+        release-seeds) run_new_seeds ;;
         optimized) tests/run.sh --all --no-tests=error ;;
         asan | tsan) tests/sanitizers.sh "$1" ;;
         slow) run_slow ;;
@@ -157,10 +184,18 @@ run_part() {
 }
 
 [[ ${1-} != -h && ${1-} != --help ]] || { usage && exit 0; }
-for part in "$@"; do
-    [[ " ${all[*]} " == *" $part "* ]] || { echo "nightly: there is no part '$part'" >&2 && usage >&2 && exit 2; }
-done
 (($#)) || set -- "${all[@]}"
+parts=()
+for part in "$@"; do
+    if [[ $part == release ]]; then
+        parts+=("${release[@]}")
+    elif [[ " ${all[*]} ${release[*]} " == *" $part "* ]]; then
+        parts+=("$part")
+    else
+        echo "nightly: there is no part '$part'" >&2 && usage >&2 && exit 2
+    fi
+done
+set -- "${parts[@]}"
 
 export KVORUM_WERROR=ON
 deploy/install-deps.sh --lint

@@ -7,6 +7,7 @@ OLD_CHECKOUT has the sources of one of these releases, and its programs in build
     26a62a8    Level 8. The example service runs, and its nodes are upgraded last.
     e0677a9    Level 9. All four libraries run, and stay old. This also needs demo_broker and node_driver, and the
                output of client/java/build.sh in build/java.
+    6ca4fa0    Level 10, in the same way.
 """
 import ctypes
 import os
@@ -27,12 +28,14 @@ def stop_old_node(node: Process) -> None:
     assert node.wait() == 0, node
 
 
-def upgrade_controllers(quorum: Quorum, bin_dir: Path, level: int) -> None:
+def upgrade_controllers(quorum: Quorum, bin_dir: Path, level: int | None = None) -> None:
+    """Raises the metadata level to `level`, or else to the newest."""
     quorum.bin_dir = bin_dir
     for controller in quorum.addresses:
         assert quorum.nodes[controller].stop() == 0
         quorum.start(controller)
         quorum.wait_until_ready()
+    level = level or quorum.ctl("feature", "list")["features"][0]["max_supported_level"]
     wait_for(lambda: quorum.try_ctl("feature", "upgrade", f"metadata.version={level}").returncode == 0, "the new level")
     say(f"the controllers are at level {level}")
 
@@ -70,7 +73,7 @@ def main(bin_dir: Path, old: Path) -> None:
         if feature["finalized_level"] == 8:
             upgrade_example_service(quorum, bin_dir, old)
         else:
-            upgrade_under_old_clients(quorum, OldRelease(quorum, old), lambda: upgrade_controllers(quorum, bin_dir, 10))
+            upgrade_under_old_clients(quorum, OldRelease(quorum, old), lambda: upgrade_controllers(quorum, bin_dir))
 
 
 if __name__ == "__main__":
