@@ -137,6 +137,7 @@ constexpr std::array<std::string_view, kMarkCount> kNames = {
     "domain_operation_ok",
     "retry_answered",
     "attempt_after_answer",
+    "deposed_leader_asked",
     "result_replayed",
     "error_replayed",
     "transaction_committed",

@@ -143,6 +143,7 @@ enum class Mark : size_t {
   kDomainOperationOk,
   kRetryAnswered,
   kAttemptAfterAnswer,
+  kDeposedLeaderAsked,
   kResultReplayed,
   kErrorReplayed,
   kTransactionCommitted,

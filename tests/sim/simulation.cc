@@ -7,6 +7,7 @@
 #include "tests/sim/sim_broker.h"
 #include "tests/sim/sim_controller.h"
 #include "tests/sim/sim_process.h"
+#include "tests/sim/stale_probe.h"
 
 namespace kvorum::sim {
 namespace {
@@ -134,6 +135,7 @@ void Simulation::StartActors() {
     domain_client_->Start();
   }
   nemesis_->Start();
+  ProbeDeposedLeaders(world_);
   if (guest_ != nullptr) {
     guest_->Start();
   }
