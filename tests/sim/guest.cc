@@ -18,7 +18,7 @@ namespace {
 using std::chrono::milliseconds;
 
 // An actor id that differs from those of brokers, clients and subscribers.
-constexpr int kActor = 5000;
+constexpr int kGuestActor = 5000;
 constexpr char kName[] = "guest";
 constexpr char kPrefix[] = "model/guest/";
 constexpr Duration kRightsInterval = milliseconds(2500);
@@ -99,7 +99,7 @@ void Guest::ChangeRights() {
       command);
   model_.OnSent(id, command);
   ClientCall<controller::CommandReply> call =
-      MakeCommandCall(world_, kActor, finder_.target(), command);
+      MakeCommandCall(world_, kGuestActor, finder_.target(), command);
   call.on_leave = [this, id](SimProcess& process,
                              const absl::StatusOr<controller::CommandReply>& reply) {
     if (reply.ok()) {
@@ -140,7 +140,7 @@ void Guest::Write() {
   }
   model_.OnSent(id, command);
   ClientCall<controller::CommandReply> call =
-      MakeCommandCall(world_, kActor, finder_.target(), command);
+      MakeCommandCall(world_, kGuestActor, finder_.target(), command);
   call.invoke = [command](SimProcess& process, Now now, TimePoint deadline, auto done) {
     process.node().requests().HandleCommand(now, command, ContextOf(deadline), std::move(done));
   };
@@ -168,7 +168,7 @@ void Guest::Read() {
     request.mutable_options()->set_consistency(v1::CONSISTENCY_LOCAL);
   }
   ClientCall<controller::QueryReply> call;
-  call.actor = kActor;
+  call.actor = kGuestActor;
   call.to = RandomController();
   call.timeout = world_.options.workload.call_timeout;
   call.invoke = [request](SimProcess& process, Now now, TimePoint deadline, auto done) {
@@ -208,7 +208,7 @@ void Guest::Subscribe() {
     *request.mutable_resume_from() = *applied_;
     request.set_resume_filter_id(filter_id_);
   }
-  stream_ = std::make_shared<SimStream>(world_, process->id(), kActor, random_.Fork());
+  stream_ = std::make_shared<SimStream>(world_, process->id(), kGuestActor, random_.Fork());
   stream_->Connect(this);
   is_greeted_ = false;
   process->publisher().Subscribe(stream_, std::move(request), UserCaller(kName));
