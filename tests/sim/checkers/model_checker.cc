@@ -37,7 +37,8 @@ void ModelChecker::OnAcknowledged(const SimProcess& process, const Uuid& id,
   const Operation& operation = operations_.at(id);
   // One that changed nothing is not in the log; and a later attempt may have been carried out where
   // this one was not known, which changed nothing.
-  const Offset applied = process.node().committed_image()->provenance().end_offset;
+  const Offset applied(
+      std::visit([](const auto& response) { return response.header().applied().offset(); }, reply));
   KVORUM_CHECK(
       operation.completed_at.empty() || applied <= *operation.completed_at.rbegin() ||
           BytesWithoutHeader(reply) == operation.reply,
