@@ -117,6 +117,7 @@ class ServiceRun {
     v1::UpdateFeaturesRequest request;
     request.add_updates()->set_name(kMetadataVersionFeature);
     request.mutable_updates(0)->set_level(level);
+    request.mutable_updates(0)->set_upgrade_type(v1::FEATURE_UPGRADE_TYPE_UPGRADE);
     Submit(request);
   }
 
