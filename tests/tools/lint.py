@@ -34,6 +34,18 @@ CLANG_TIDY = PROGRAMS["clang-tidy"]
 CPP = (".h", ".cc")
 JAVASCRIPT = (".js", ".mjs")
 OXLINT = "oxlint@1.100.0"
+# clang-tidy spends most of its time on shared headers, so it checks each of these groups of folders as one unit. A file
+# belongs to the first group that has it. File-local names must be unique within a group and namespace.
+CPP_UNITS = (
+    "server/metadata", "server/kafka", "server/controller server/shards", "client/cli", "client/common client/flags",
+    "server/rpc server/net server/security server/observability",
+    "server/node server/publish server/raft server/runtime server/identity",
+    "server/admin server/faults server/backup server/base storage", "server", "client deploy",
+    "tests/sim tests/protocol", "tests/unit/metadata tests/unit/controller tests/unit/shards",
+    "tests/unit/node tests/unit/publish tests/unit/kafka tests/unit/take_over tests/unit/balance",
+    "tests/unit/client tests/unit/text tests/unit/tls tests/unit/health", "tests/unit",
+    "tests/integration tests/locks tests/support tests/storage", "tests/bench tests/fuzz tests/kafka tests/store",
+    "tests")
 MAX_FILE_LINES = 500
 MAX_FUNCTION_LINES = 60  # .clang-tidy, checkstyle.xml and oxlint.json have the same limit
 
@@ -69,6 +81,15 @@ def by_folder(files: list[str]) -> Iterable[list[str]]:
     return folders.values()
 
 
+def by_unit(files: list[str]) -> Iterable[list[str]]:
+    """Groups the files by CPP_UNITS, in its order, which starts the longest units first."""
+    units: list[list[str]] = [[] for _ in range(len(CPP_UNITS) + 1)]
+    for file in files:
+        folders = {parent.as_posix() for parent in Path(file).parents}
+        units[next((i for i, unit in enumerate(CPP_UNITS) if folders & set(unit.split())), -1)].append(file)
+    return filter(None, units)
+
+
 def compiler_flags(build: Path) -> list[str]:
     """Returns the union of the preprocessor and standard flags of all files. They do not conflict."""
     flags: dict[str, None] = {}
@@ -79,13 +100,12 @@ def compiler_flags(build: Path) -> list[str]:
 
 
 def tidy_commands(files: list[str], build: Path, scratch: Path) -> Iterator[list[str]]:
-    """Compiles each folder as one unit, because most of the time is spent on shared headers."""
     # Clang reports deprecated calls inside libstdc++ 12. The build reports those in our own code.
     # The build also checks format strings. Clang cannot evaluate those that Debian 13's fmt uses for times.
     flags = [*compiler_flags(build), "-Wno-deprecated-declarations", "-DFMT_CONSTEVAL="]
-    for members in by_folder(files):
+    for members in by_unit(files):
         unit = scratch / f"{members[0].replace('/', '-')}.cc"
-        # Several programs of a folder each have a main.
+        # Several programs of a unit each have a main.
         parts = (f'#define main Main{i}\n#include "{file}"\n#undef main\n' for i, file in enumerate(members))
         unit.write_text("".join(parts), encoding="utf-8")
         yield [CLANG_TIDY, "--quiet", f"--config-file={ROOT}/.clang-tidy",

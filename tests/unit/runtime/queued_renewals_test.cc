@@ -11,7 +11,7 @@
 namespace kvorum {
 namespace {
 
-class QueuedRenewalsTest : public testing::Test {
+class QueuedRenewalsTest : public ::testing::Test {
  protected:
   // `number` identifies the call.
   QueuedRenewals::Call Renewal(int64_t number, int64_t epoch, const std::string& principal) {

@@ -19,8 +19,8 @@ namespace {
 using std::chrono::days;
 using std::chrono::hours;
 using std::chrono::system_clock;
-using testing::ElementsAre;
-using testing::HasSubstr;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
 
 IssuedCertificate MustIssue(const CertificateOrder& order, const IssuedCertificate* issuer) {
   Reading<IssuedCertificate> issued = Issue(order, issuer);
@@ -44,15 +44,15 @@ void Write(const std::string& path, const std::string& text) {
 }
 
 // Provides a folder with a valid identity.
-class IdentityTest : public testing::Test {
+class IdentityTest : public ::testing::Test {
  protected:
   IdentityTest() { EXPECT_EQ(SaveIdentity(directory_, leaf_, authority_.certificate_pem), ""); }
   ~IdentityTest() override { std::filesystem::remove_all(directory_); }
 
   std::string Why() const { return ReadIdentity(files_).why; }
 
-  const std::string directory_ = testing::TempDir() + "identity-" +
-                                 testing::UnitTest::GetInstance()->current_test_info()->name();
+  const std::string directory_ = ::testing::TempDir() + "identity-" +
+                                 ::testing::UnitTest::GetInstance()->current_test_info()->name();
   const IdentityFiles files_ = FilesIn(directory_);
   const IssuedCertificate authority_ = MakeAuthority();
   const IssuedCertificate leaf_ = MustIssue({.common_names = {"broker-7"}}, &authority_);
@@ -199,7 +199,7 @@ TEST(CertificateTest, EndsSoonWhenAFifthOrTwoWeeksAreLeft) {
   EXPECT_TRUE(EndsSoon({.not_before = now - days(365), .not_after = now + days(13)}, now));
 }
 
-class RefusalTest : public testing::Test {
+class RefusalTest : public ::testing::Test {
  protected:
   std::string Refusal(const std::string& chain, Role role = Role::kServer) const {
     return FindRefusal(Parse(chain), Parse(authority_.certificate_pem), role, system_clock::now());
