@@ -4,10 +4,12 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <grpc/grpc.h>
+#include <grpc/slice.h>
 #include <grpc/support/sync.h>
 #include <grpcpp/support/server_callback.h>
 
 #include <cstddef>
+#include <memory>
 #include <string_view>
 
 #include "absl/synchronization/mutex.h"
@@ -107,6 +109,25 @@ void grpc_server_destroy(grpc_server* server) {
   static auto* const next = Next(&grpc_server_destroy, "grpc_server_destroy");
   next(server);
   Acquire(&ended_calls);
+}
+
+// A slice is created before its data is freed. The library counts the references to it, and the
+// thread that drops the last one may have synchronized with the creator only through that counter.
+grpc_slice grpc_slice_new_with_user_data(void* bytes, size_t size, void (*destroy)(void*),
+                                         void* user_data) {
+  static auto* const next = Next(&grpc_slice_new_with_user_data, "grpc_slice_new_with_user_data");
+  struct Owner {
+    void (*destroy)(void*);
+    void* user_data;
+  };
+  auto* const owner = new Owner{destroy, user_data};
+  Release(owner);
+  const auto acquire_and_destroy = [](void* data) {
+    Acquire(data);
+    const std::unique_ptr<Owner> released(static_cast<Owner*>(data));
+    released->destroy(released->user_data);
+  };
+  return next(bytes, size, acquire_and_destroy, owner);
 }
 
 void gpr_mu_lock(gpr_mu* mutex) {
