@@ -167,6 +167,18 @@ class ChartTest(unittest.TestCase):
             for manifests in (render({"settings": settings}), render({"kvorum": {"settings": settings}}, parent)):
                 self.assertEqual(flags(manifests), ["statefulset", *expected], settings)
 
+    def test_a_parent_chart_removes_defaults_without_nulls(self) -> None:
+        parent = self.parent("shop")
+        (parent / "values.yaml").write_text(json.dumps({"kvorum": ALL_PODS | {
+            "settings": {"auto-join": ""}, "resources": {"requests": {"cpu": ""}},
+            "podSecurityContext": {"runAsUser": "", "runAsGroup": 0, "fsGroup": "", "seccompProfile": ""}}}))
+        manifests = render({}, parent)
+        self.assertEqual(flags(manifests), ["statefulset"])
+        for pod in pods(manifests).values():
+            self.assertEqual(pod["spec"]["securityContext"],
+                             {"runAsNonRoot": True, "runAsGroup": 0, "fsGroupChangePolicy": "OnRootMismatch"})
+            self.assertEqual(container(pod)["resources"], {"requests": {"memory": "512Mi"}})
+
     def test_admin_stays_a_super_user(self) -> None:
         for own, expected in (("User:ops", "User:admin;User:ops"), ("User:admins", "User:admin;User:admins"),
                               ("User:ops;User:admin", "User:ops;User:admin"), ("", "User:admin")):

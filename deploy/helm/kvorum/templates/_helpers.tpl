@@ -47,7 +47,7 @@ annotations: {{ toJson . }}
 {{- /* Helm reads a key without entries as null, and then deletes its defaults. */}}
 {{- $settings := kindIs "map" .Values.settings | ternary .Values.settings (dict "auto-join" true) }}
 {{- range $key, $value := $settings }}
-{{- if ne (toJson $value) "null" }}
+{{- if and (ne (toJson $value) "null") (ne (print $key "=" $value) "auto-join=") }}
 {{- $text := kindIs "string" $value | ternary $value (toJson $value) }}
 {{- if and (eq $key "super-users") $.Values.tls.enabled (not (splitList ";" $text | has "User:admin")) }}
 {{- $text = list "User:admin" $text | compact | join ";" }}
@@ -85,6 +85,19 @@ neither the pod template nor the certificate.
 {{- range until (int (index . 1)) }}{{ if . }},{{ end }}{{ include "kvorum.name" (first $) }}-{{ . }}{{ last $ }}{{ end }}
 {{- end }}
 
+{{/* Returns a map as JSON, without its empty strings at any depth. Helm 4.2 ignores a parent chart's nulls, so "" removes a default. */}}
+{{- define "kvorum.withoutEmpty" -}}
+{{- $kept := dict }}
+{{- range $key, $value := . }}
+{{- if kindIs "map" $value }}
+{{- $_ := set $kept $key (include "kvorum.withoutEmpty" $value | fromJson) }}
+{{- else if not (has (toJson $value) (list `""` "null")) }}
+{{- $_ := set $kept $key $value }}
+{{- end }}
+{{- end }}
+{{- toJson $kept }}
+{{- end }}
+
 {{/* The fields that all pods share. */}}
 {{- define "kvorum.pod" -}}
 automountServiceAccountToken: {{ (.Values.serviceAccount).automount | default false }}
@@ -92,7 +105,7 @@ automountServiceAccountToken: {{ (.Values.serviceAccount).automount | default fa
 serviceAccountName: {{ quote . }}
 {{- end }}
 enableServiceLinks: false
-securityContext: {{ toJson .Values.podSecurityContext }}
+securityContext: {{ include "kvorum.withoutEmpty" .Values.podSecurityContext }}
 {{- range $field, $value := pick .Values "nodeSelector" "tolerations" "priorityClassName" }}
 {{- if $value }}
 {{ $field }}: {{ toJson $value }}
@@ -123,7 +136,7 @@ imagePullSecrets:
 {{- end -}}
 image: {{ include "kvorum.image" $root | quote }}
 imagePullPolicy: {{ $root.Values.image.pullPolicy }}
-resources: {{ $own.resources | default $root.Values.resources | toJson }}
+resources: {{ include "kvorum.withoutEmpty" ($own.resources | default $root.Values.resources) }}
 {{- with $variables }}
 env: {{- toYaml . | nindent 2 }}
 {{- end }}
