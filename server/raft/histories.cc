@@ -143,13 +143,18 @@ void MaybeYield(RaftState& state, const RaftRequest& request, RaftError rejectio
       header.receiver.node_id != state.config.self.node_id) {
     return;
   }
-  // Only the survivor of a recovery keeps its directory id in a new generation. An unused cluster
-  // gives way to this node, and this node can give way only after it has applied its log.
+  // Only the survivor of a recovery keeps its directory id in a new generation, and this node can
+  // give way only after it has applied its log.
   const auto* leader = std::get_if<Leader>(&state.role);
-  const bool is_rival_generation = header.generation != state.config.generation &&
-                                   header.receiver != state.config.self && !header.may_be_unused &&
-                                   leader != nullptr && leader->high_watermark.has_value();
-  if (rejection == RaftError::kOtherHistory || is_rival_generation) {
+  const bool is_replaced = header.receiver != state.config.self && leader != nullptr &&
+                           leader->high_watermark.has_value();
+  // An unused cluster gives way to this node. A late call from this node's own past proves nothing.
+  const bool is_rival =
+      header.generation != state.config.generation
+          ? !header.may_be_unused
+          : header.committed.has_value() && (header.committed->offset > state.log.end() ||
+                                             ContradictsCommitted(state, *header.committed));
+  if (rejection == RaftError::kOtherHistory || (is_replaced && is_rival)) {
     Yield(state, header.sender.node_id);
   }
 }

@@ -182,6 +182,18 @@ TEST_F(SoleVoterTest, YieldsToAnotherGeneration) {
   EXPECT_FALSE(LeadsAfterTheCall());
 }
 
+TEST_F(SoleVoterTest, YieldsToALeaderThatHasReplacedItsDisk) {
+  call_.header.receiver = VoterOf(1, /*disk=*/1).key;
+  call_.header.committed = {Offset(100), Epoch(5)};
+  EXPECT_FALSE(LeadsAfterTheCall());
+}
+
+TEST_F(SoleVoterTest, IgnoresALateCallForItsPreviousDisk) {
+  call_.header.receiver = VoterOf(1, /*disk=*/1).key;
+  call_.header.committed = {Offset(1), node_.epoch()};
+  EXPECT_TRUE(LeadsAfterTheCall());
+}
+
 TEST_F(SoleVoterTest, IgnoresTheGenerationThatItsRecoveryReplaced) {
   ++call_.header.generation;
   EXPECT_TRUE(LeadsAfterTheCall());
