@@ -89,7 +89,7 @@ absl::StatusOr<Choice> ChooseForEmptyDirectory(const KafkaChooseFlags& flags, bo
   }
   std::string logged;
   do {
-    if (stopped.controller->HasMemberPeer()) {
+    if (stopped.controller->FindMemberPeer().has_value()) {
       return kRunKvorumUntilKraft;
     }
     const absl::Status found = stopped.controller->FindKraftLeader().status();

@@ -108,26 +108,39 @@ absl::Status KraftController::CheckMayWait() const {
   for (const HostPort& address : OtherAddresses()) {
     answers.emplace_back(address, std::async(kafka::RunsKraft, address, security_->settings().own));
   }
+  std::vector<std::string> kraft;
+  std::vector<std::string> others;
   for (auto& [address, runs_kraft] : answers) {
-    if (!runs_kraft.get()) {
-      continue;
-    }
-    // KRaft here would give the remaining KRaft controllers a majority on their outdated logs.
-    if (HasMemberPeer() && !FindKraftLeader().ok()) {
+    (runs_kraft.get() ? kraft : others).push_back(address.ToString());
+  }
+  if (kraft.empty()) {
+    return absl::OkStatus();
+  }
+  // KRaft here would give the remaining KRaft controllers a majority on their outdated logs. One of
+  // them can still call itself the leader, so only a position beyond the switch counts (rule 7).
+  const std::optional<kafka::SwitchPosition> switched = FindMemberPeer();
+  if (switched.has_value()) {
+    const absl::StatusOr<kafka::KraftLeader> leader = FindKraftLeader();
+    if (!leader.ok() || kafka::SwitchPosition{leader->epoch, leader->high_watermark} <= *switched) {
       LogWarning("move", "the cluster has moved to Kvorum; switch the controller at {} too",
-                 address.ToString());
+                 fmt::join(kraft, " and "));
       return absl::OkStatus();
     }
-    return RefusalError(
-        RefusalCause::kEmptyBesideKraft,
-        fmt::format(
-            "{} has no metadata log, but KRaft runs at {}, and Kvorum cannot fetch from KRaft. Do "
-            "not restart another controller. Make sure that the directory is on a persistent "
-            "volume, "
-            "and run KRaft here until it has caught up",
-            file_.metadata_dir, address.ToString()));
   }
-  return absl::OkStatus();
+  const std::string caution =
+      switched.has_value() || others.empty()
+          ? ""
+          : fmt::format(
+                "If {} has completed the switch to Kvorum, start it, and then this "
+                "controller. Otherwise: ",
+                fmt::join(others, " or "));
+  return RefusalError(
+      RefusalCause::kEmptyBesideKraft,
+      fmt::format(
+          "{} has no metadata log, but KRaft runs at {}, and Kvorum cannot fetch from "
+          "KRaft. {}Do not restart another controller. Make sure that the directory is on a "
+          "persistent volume, and run KRaft here until it has caught up",
+          file_.metadata_dir, kraft.front(), caution));
 }
 
 std::string KraftController::Announcement() const {
@@ -273,13 +286,17 @@ absl::Status KraftController::Accept(const SuppliedState& state) {
   return status;
 }
 
-bool KraftController::HasMemberPeer() const {
-  return std::ranges::any_of(OtherAddresses(), [this](const HostPort& address) {
+std::optional<kafka::SwitchPosition> KraftController::FindMemberPeer() const {
+  for (const HostPort& address : OtherAddresses()) {
     const SocketAddresses found = ResolveWithin(address.host, address.port, kSwitchLookupLimit);
     const auto peer = rpc::AskForMoveStatus({address.host, address.port}, found, *security_);
-    return peer.ok() && peer->cluster_id() == agreement_.status().cluster_id() &&
-           peer->state().has_decided();
-  });
+    if (peer.ok() && peer->cluster_id() == agreement_.status().cluster_id() &&
+        peer->state().has_decided()) {
+      const v1::FirstState& first = peer->state().decided();
+      return kafka::SwitchPosition{first.epoch(), first.source().offset() + 1};
+    }
+  }
+  return std::nullopt;
 }
 
 absl::StatusOr<kafka::KraftLeader> KraftController::FindKraftLeader() const {

@@ -35,7 +35,8 @@ class KraftController final : public FirstStateSource {
   // unless the cluster has already moved to Kvorum.
   absl::Status CheckMayWait() const;
   // These ask the other controllers, and block for a few seconds if one is unreachable.
-  bool HasMemberPeer() const;
+  // FindMemberPeer returns the position at which a member's cluster started, if a member answers.
+  std::optional<kafka::SwitchPosition> FindMemberPeer() const;
   absl::StatusOr<kafka::KraftLeader> FindKraftLeader() const;
   // Enables the directory for KRaft, if a KRaft leader proves that this is safe. Returns
   // InvalidArgument if only the controller's file prevents that.
