@@ -31,7 +31,13 @@ void ClientRequests::ChangeQuorum(Now now, const QuorumCommand& command,
                                   const RequestContext& context, const std::string& actor,
                                   Done<QuorumReply> done) {
   if (const auto* add = std::get_if<v1::AddVoterRequest>(&command)) {
-    if (absl::Status status = CheckKafkaVoter(NodeId(add->voter().node_id())); !status.ok()) {
+    const NodeId node(add->voter().node_id());
+    absl::Status status = CheckKafkaVoter(node);
+    if (status.ok() && ports_.core.voters().Find(node) == nullptr) {
+      status = ports_.promotions.CheckMayAdd(now.now, node, ports_.core, ports_.peers,
+                                             ports_.applier.image()->kafka());
+    }
+    if (!status.ok()) {
       done(std::move(status));
       return;
     }

@@ -1,10 +1,14 @@
 #include "server/node/promotions.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <chrono>
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "server/base/errors.h"
 #include "server/metadata/kafka/voter_lists.h"
 #include "server/node/describe_quorum.h"
 
@@ -173,6 +177,19 @@ raft::VoterSet Promotions::WithSuccessor(const raft::VoterSet& voters) const {
   return successor_.has_value() && voters.Find(successor_->voter.key.node_id) == nullptr
              ? voters.With(successor_->voter)
              : voters;
+}
+
+absl::Status Promotions::CheckMayAdd(TimePoint now, NodeId node, const raft::RaftCore& core,
+                                     const KnownPeers& peers, const KafkaImage& kafka) const {
+  const VoterSituation situation = Assess(now, core.Describe(), peers, kafka);
+  if (!situation.list.has_value() || !WouldRemoveNewVoter(situation, node)) {
+    return absl::OkStatus();
+  }
+  return InvalidRequest(fmt::format(
+      "this static quorum follows controller.quorum.voters, which lists {0} but not node {1}. Add "
+      "node {1} to that property in every controller's properties file, and restart them one at a "
+      "time. It then becomes a voter automatically",
+      fmt::join(*situation.list, ", "), node));
 }
 
 void Promotions::DescribeLists(const raft::RaftCore& core, const KnownPeers& peers,

@@ -3,6 +3,7 @@
 #include <map>
 #include <optional>
 
+#include "absl/status/status.h"
 #include "kvorum/v1/quorum.pb.h"
 #include "server/base/kafka_profile.h"
 #include "server/metadata/metadata_image.h"
@@ -44,6 +45,9 @@ class Promotions {
   // Returns the removal of a voter that the files no longer name, if it is due.
   std::optional<QuorumCommand> NextRemoval(TimePoint now, const raft::RaftCore& core,
                                            const KnownPeers& peers, const KafkaImage& kafka);
+  // Fails if the list of a static quorum would make the leader remove the new voter `node` again.
+  absl::Status CheckMayAdd(TimePoint now, NodeId node, const raft::RaftCore& core,
+                           const KnownPeers& peers, const KafkaImage& kafka) const;
   // Marks the voters of a static quorum that this node's file omits, and on the leader those whose
   // own files differ from the voters.
   void DescribeLists(const raft::RaftCore& core, const KnownPeers& peers, const KafkaImage& kafka,

@@ -30,17 +30,23 @@ std::optional<NodeId> VoterToRemove(const VoterSituation& situation) {
              : std::nullopt;
 }
 
+bool WouldRemoveNewVoter(const VoterSituation& situation, NodeId node) {
+  if (!situation.list.has_value() || situation.list->contains(node)) {
+    return false;
+  }
+  std::set<NodeId> voters = situation.voters;
+  voters.insert(situation.list->begin(), situation.list->end());
+  voters.insert(node);
+  return 2 * situation.list->size() <= voters.size();
+}
+
 bool MayPromote(const VoterSituation& situation, NodeId observer, bool needs_no_list) {
   if (const auto& list = situation.list; list.has_value()) {
     const auto stays = [&](NodeId id) {
       return list->contains(id) || situation.reachable.contains(id);
     };
-    if (!std::ranges::all_of(situation.voters, stays)) {
-      return false;  // the removal comes first, so that the majority does not grow meanwhile
-    }
-    if (list->contains(observer)) {
-      return true;
-    }
+    // A removal comes first, so that the majority does not grow meanwhile.
+    return list->contains(observer) && std::ranges::all_of(situation.voters, stays);
   }
   // One more voter does not raise the majority of an even number.
   return situation.voters.size() % 2 == 0 ||

@@ -20,6 +20,9 @@ struct VoterSituation {
 // Returns the next voter that must leave for the quorum to follow the list.
 std::optional<NodeId> VoterToRemove(const VoterSituation& situation);
 
+// Returns true if the list would make the leader remove `node` again while it runs.
+bool WouldRemoveNewVoter(const VoterSituation& situation, NodeId node);
+
 // Returns true if the leader may now add `observer`, which is caught up and entitled to a vote.
 // `needs_no_list` is true for auto-join and for an inherited vote.
 bool MayPromote(const VoterSituation& situation, NodeId observer, bool needs_no_list);

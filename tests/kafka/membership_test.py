@@ -189,6 +189,14 @@ class MembershipTest(unittest.TestCase):
         self.quorum.discard(C + 1)
         self.world.check()
 
+    def test_add_voter_refuses_a_controller_that_the_list_would_remove_again(self):
+        self.found("static,1")
+        self.world.start(B)
+        self.quorum.wait_until_ready()
+        refused = self.quorum.try_ctl("quorum", "add-voter", "--node-id", str(B), "--at", self.quorum.addresses[B])
+        self.assertNotEqual(refused.returncode, 0)
+        self.assertIn(f"controller.quorum.voters, which lists {A} but not node {B}", refused.stderr)
+
     def await_voters(self, *nodes):
         def voters():
             answer = self.quorum.try_ctl("-o", "json", "quorum", "describe")
@@ -226,6 +234,21 @@ class MembershipTest(unittest.TestCase):
         self.quorum.unlisted = set()
         self.world.start(A)
         self.world.check()
+
+    def test_an_empty_controller_ignores_a_kraft_leader_from_before_the_switch(self):
+        self.new_world("static,3")
+        timeout = "controller.quorum.fetch.timeout.ms"
+        self.quorum.settings[timeout] = 600_000  # KRaft's leader does not notice that it has lost its majority
+        self.quorum.format_all()
+        self.world.start_kraft()
+        self.world.add_broker()
+        del self.quorum.settings[timeout]
+        leader = json.loads((self.quorum.data_dir(A) / LOG / "quorum-state").read_text())["leaderId"]
+        member, lost = sorted({A, B, C} - {leader})
+        self.world.restart(member, lost)
+        wait_for(lambda: self.quorum.is_ready(member), "the take-over")
+        self.world.wipe(lost)
+        self.quorum.launch(lost).expect(f"switch the controller at {self.quorum.kafka_addresses[leader]} too")
 
     def test_a_late_kraft_controller_keeps_its_epoch_and_joins(self):
         self.new_world("dynamic,3")

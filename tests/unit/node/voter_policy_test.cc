@@ -149,6 +149,14 @@ TEST(VoterPolicyTest, AfterAnyEditsTheVotersBecomeTheListOfAllFiles) {
   EXPECT_GT(survivals, 250);
 }
 
+TEST(VoterPolicyTest, AShrinkingQuorumNeverPromotesARetiredVoter) {
+  for (uint32_t seed = 0; seed < 10; ++seed) {
+    StaticQuorum quorum("123", seed);
+    EXPECT_TRUE(quorum.Play("1 1:1"));
+    EXPECT_EQ(quorum.voters(), IdsOf("1"));
+  }
+}
+
 TEST(VoterPolicyTest, NoListIsFollowedIfTwoQualify) {
   const auto hash_of = [](int a, int b) { return StaticVoterHash(a) + StaticVoterHash(b); };
   EXPECT_EQ(FindAgreedList({{NodeId(1), hash_of(1, 2), true},
