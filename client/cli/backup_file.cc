@@ -1,12 +1,15 @@
 #include "client/cli/backup_file.h"
 
 #include <fmt/format.h>
+#include <malloc.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
+#include <filesystem>
 #include <memory>
+#include <system_error>
 #include <utility>
 
 #include "client/cli/output.h"
@@ -26,9 +29,8 @@ CallError ReadError(const std::string& path, const char* reason) {
   return LocalError(grpc::StatusCode::INTERNAL, Format("cannot read {}: {}", path, reason));
 }
 
-}  // namespace
-
-Result<InspectedBackup> ReadBackup(const BackupInspector& inspector, const std::string& path,
+// Passes the file to `loader`, and to `pieces` if that is not null.
+Result<InspectedBackup> ScanBackup(std::unique_ptr<BackupScan> loader, const std::string& path,
                                    std::vector<std::string>* pieces) {
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> opened(
       path == "-" ? nullptr : std::fopen(path.c_str(), "rbe"), &std::fclose);
@@ -39,7 +41,6 @@ Result<InspectedBackup> ReadBackup(const BackupInspector& inspector, const std::
   if (::isatty(::fileno(in)) != 0) {
     return ReadError(path, "it is a terminal. Name a file or redirect the input.");
   }
-  const std::unique_ptr<BackupScan> loader = inspector.ScanContents();
   for (bool is_first = true; std::feof(in) == 0; is_first = false) {
     std::string piece(kReadBytes, '\0');
     piece.resize(std::fread(piece.data(), 1, piece.size(), in));
@@ -59,6 +60,30 @@ Result<InspectedBackup> ReadBackup(const BackupInspector& inspector, const std::
   absl::StatusOr<InspectedBackup> backup = loader->Finish();
   return backup.ok() ? Result<InspectedBackup>(*std::move(backup))
                      : Result<InspectedBackup>(ErrorOf(path, backup.status()));
+}
+
+}  // namespace
+
+Result<InspectedBackup> ReadBackup(const BackupInspector& inspector, const std::string& path,
+                                   std::vector<std::string>* pieces) {
+  std::error_code error;
+  if (pieces == nullptr || path == "-" || !std::filesystem::is_regular_file(path, error)) {
+    return ScanBackup(inspector.ScanContents(), path, pieces);
+  }
+  // With two passes, the replayed metadata and the bytes are never in memory together.
+  Result<InspectedBackup> backup = ScanBackup(inspector.ScanContents(), path, nullptr);
+  if (!backup.ok()) {
+    return backup;
+  }
+  ::malloc_trim(0);
+  Result<InspectedBackup> again = ScanBackup(inspector.ScanChecksums(), path, pieces);
+  if (!again.ok()) {
+    return again;
+  }
+  if (again->digest != backup->digest) {
+    return ReadError(path, "it changed while it was being read");
+  }
+  return backup;
 }
 
 std::string SummaryText(const v1::BackupSummary& summary) {

@@ -9,7 +9,7 @@
 namespace kvorum::client::cli {
 
 // Reads and replays a backup with the code that controllers use. `path` is a file, a pipe, or "-"
-// for standard input, and is read only once. If `pieces` is not null, it receives the bytes.
+// for standard input. Only a file is read twice. If `pieces` is not null, it receives the bytes.
 Result<InspectedBackup> ReadBackup(const BackupInspector& inspector, const std::string& path,
                                    std::vector<std::string>* pieces = nullptr);
 

@@ -151,7 +151,7 @@ absl::StatusOr<std::shared_ptr<const MetadataImage>> RestoredImage(
   provenance.last_epoch = Epoch(provenance.last_epoch.value() + jumps.epochs);
 
   const Offset last = provenance.end_offset - 1;
-  MetadataDelta delta(*MetadataImage::Empty());
+  MetadataDelta delta(*MetadataImage::Empty(), backup.get());  // shares the entries' memory
   ImageCursor records(backup, Audience::kControllers);
   for (v1::MetadataRecord record; records.Next(record); record.Clear()) {
     KVORUM_ASSIGN_OR_RETURN(const bool stays, RestoreRecord(jumps, record));
