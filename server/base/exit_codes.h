@@ -17,4 +17,7 @@ inline int DirectoryExitCode(const absl::Status& status, int other = kExitBadDir
   return absl::IsResourceExhausted(status) ? kExitNoRoom : other;
 }
 
+// Logs why the storage cannot continue, and exits at once with kExitNoRoom or kExitStorageFailed.
+[[noreturn]] void ExitOnStorageFailure(const absl::Status& status);
+
 }  // namespace kvorum

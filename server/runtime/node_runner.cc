@@ -5,6 +5,7 @@
 
 #include "server/base/check.h"
 #include "server/base/errors.h"
+#include "server/base/exit_codes.h"
 #include "server/base/log.h"
 #include "server/base/random.h"
 #include "server/runtime/clock.h"
@@ -149,14 +150,7 @@ void NodeRunner::RunInBackground(std::function<void()> work, std::function<void(
   });
 }
 
-void NodeRunner::OnStorageFailure(const absl::Status& status) {
-  LogError(
-      "node",
-      "the storage failed, so this controller cannot continue; check the disk, then restart: {}",
-      status.ToString());
-  // No destructors, no retry: after a failed fsync the page cache may claim what the disk lacks.
-  std::_Exit(kExitStorageFailed);
-}
+void NodeRunner::OnStorageFailure(const absl::Status& status) { ExitOnStorageFailure(status); }
 
 void NodeRunner::OnRetired(Retirement why) {
   LogError("node", "{}", Explain(why));

@@ -107,7 +107,7 @@ void CommitThread::Run() {
   while (TakeGroup()) {
     if (failure_.ok()) {
       const absl::Status status =
-          group_refused_ ? absl::ResourceExhaustedError(fmt::format(
+          group_refused_ ? absl::UnavailableError(fmt::format(
                                "more than {} writes or {} bytes were waiting for the disk",
                                limits_.max_queued_writes, limits_.max_queued_bytes))
                          : callbacks_.write(group_);

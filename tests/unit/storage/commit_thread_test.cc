@@ -167,8 +167,8 @@ TEST_F(CommitThreadTest, AFullQueueFailsTheWriteInItsTurnAndAllLaterOnes) {
   EXPECT_THAT(groups_, ElementsAre(ElementsAre(0), ElementsAre(1, 2)));
   EXPECT_THAT(completed_, ElementsAre(0, 1, 2, 3, 4));
   EXPECT_TRUE(statuses_[2].ok());
-  EXPECT_TRUE(absl::IsResourceExhausted(statuses_[3]));
-  EXPECT_TRUE(absl::IsResourceExhausted(statuses_[4]));
+  EXPECT_TRUE(absl::IsUnavailable(statuses_[3]));
+  EXPECT_TRUE(absl::IsUnavailable(statuses_[4]));
   EXPECT_EQ(errors_, 1);
 }
 
