@@ -58,9 +58,15 @@ absl::Status LogSpaceBudget::Check() const {
                                space->free_bytes, data_dir_, space->needed_bytes));
 }
 
-absl::StatusOr<DiskSpace> LogSpaceBudget::Adjust() {
-  const absl::StatusOr<DiskSpace> space = Measure();
-  return space.ok() && ballast_.Adjust(*space) ? Measure() : space;
+absl::StatusOr<DiskSpace> LogSpaceBudget::Adjust(int64_t unflushed_bytes) {
+  const int64_t excess = unflushed_bytes - static_cast<int64_t>(memtable_bytes_.load());
+  const auto measure = [this, excess]() -> absl::StatusOr<DiskSpace> {
+    KVORUM_ASSIGN_OR_RETURN(DiskSpace space, Measure());
+    space.free_bytes -= std::clamp<int64_t>(excess, 0, space.free_bytes);
+    return space;
+  };
+  const absl::StatusOr<DiskSpace> space = measure();
+  return space.ok() && ballast_.Adjust(*space) ? measure() : space;
 }
 
 }  // namespace kvorum

@@ -26,8 +26,10 @@ class LogSpaceBudget {
   absl::StatusOr<DiskSpace> Measure() const;
   // Returns ResourceExhausted if the remaining free space is needed for the log.
   absl::Status Check() const;
-  // Deletes or creates the ballast as needed, and then returns Measure().
-  absl::StatusOr<DiskSpace> Adjust();
+  // Deletes or creates the ballast as needed, and then returns Measure(). Large writes can leave
+  // more than one memtable of `unflushed_bytes`, and the space for the excess does not count as
+  // free.
+  absl::StatusOr<DiskSpace> Adjust(int64_t unflushed_bytes);
   void ReleaseBallast() { ballast_.Release(); }
 
  private:

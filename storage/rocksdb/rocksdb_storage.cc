@@ -94,6 +94,7 @@ RocksDbStorage::RocksDbStorage(RocksDbStorageOptions options)
 }
 
 RocksDbStorage::~RocksDbStorage() {
+  is_closing_ = true;
   pace_.Stop();
   // Workers first: they submit to the commit thread.
   for (WorkerPool* pool : {readers_.get(), maker_.get(), receiver_.get()}) {
@@ -189,7 +190,10 @@ absl::StatusOr<std::unique_ptr<RocksDbStorage>> RocksDbStorage::Open(
       .chunks = storage->snapshot_database_->db(),
       .log = log.db(),
       .meta = meta,
-      .check_room = [self = storage.get()] { return self->room_.Check(); }});
+      .check_room = [self = storage.get()] {
+        return self->is_closing_ ? absl::CancelledError("the controller is stopping")
+                                 : self->room_.Check();
+      }});
   return storage;
 }
 
@@ -293,13 +297,20 @@ void RocksDbStorage::UseWholeMemtables() {
   }
 }
 
+int64_t RocksDbStorage::UnflushedBytes() const {
+  uint64_t bytes = 0;
+  log_database_->db()->GetIntProperty(log_database_->family(kLogIndex),
+                                      rocksdb::DB::Properties::kCurSizeAllMemTables, &bytes);
+  return static_cast<int64_t>(bytes);
+}
+
 void RocksDbStorage::MeasureSpace(SpaceDone done) {
   receiver_->Submit([this, done = std::move(done)](const absl::Status& go) {
     if (!go.ok()) {
       done(go);
       return;
     }
-    const absl::StatusOr<DiskSpace> space = room_.Adjust();
+    const absl::StatusOr<DiskSpace> space = room_.Adjust(UnflushedBytes());
     if (space.ok() && IsPlenty(*space) && room_.memtable_bytes() < room_.whole_memtable_bytes()) {
       UseWholeMemtables();
     }

@@ -31,7 +31,7 @@ inline constexpr uint32_t kStorageFormatVersion = 1;
 // The storage of a real node: two RocksDB databases below the data directory, one thread that
 // commits, two that read, one that makes snapshots and one that receives them. Owned by the
 // composition root. Destroying it completes all submitted writes, cancels reads that have not
-// begun, and closes the databases; no call may come meanwhile.
+// begun, abandons a running snapshot, and closes the databases; no call may come meanwhile.
 class RocksDbStorage : public Storage {
  public:
   // Creates the empty databases and the guard of a data directory, durably. AlreadyExists if they
@@ -69,6 +69,7 @@ class RocksDbStorage : public Storage {
   absl::Status UpdateGuard(const std::vector<CommitRequest>& group);
   std::unique_ptr<GuardSlots> OpenGuardSlots() const;
   void UseWholeMemtables();
+  int64_t UnflushedBytes() const;
   absl::Status CheckSnapshots(const StorageWrite& write) const;
   absl::Status AddSnapshotChange(const CommitRequest& request);
   void MakeSnapshot(SnapshotManifest manifest, const ChunkSource& next_chunk,
@@ -82,6 +83,7 @@ class RocksDbStorage : public Storage {
   LogSpaceBudget room_;
   SnapshotPace pace_;
   std::atomic<bool> fatal_reported_ = false;
+  std::atomic<bool> is_closing_ = false;
   std::shared_ptr<LogEndFileSystem> log_ends_;  // a layer of env_
   std::unique_ptr<rocksdb::Env> env_;
   std::unique_ptr<Database> log_database_;

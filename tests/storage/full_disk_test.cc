@@ -107,6 +107,28 @@ TEST_F(FullDiskTest, ASnapshotIsGivenUpAndMadeWhenThereIsRoom) {
   EXPECT_EQ(ReadChunk(Open(), SnapshotAt(2, 1).id, 19).value(), Chunks(20)[19]);
 }
 
+TEST(ClosingTest, AbandonsARunningSnapshot) {
+  const TempDir dir;
+  const RocksDbStorageOptions options = OptionsFor(dir.path() + "/data");
+  FormatOrDie(options);
+  std::unique_ptr<RocksDbStorage> storage = OpenAndRecover(options).value().storage;
+  std::promise<void> started;
+  absl::Status result;
+  storage->WriteSnapshot(
+      SnapshotAt(1, 1),
+      [&started, count = 0]() mutable {  // never ends
+        if (++count == 1) {
+          started.set_value();
+        }
+        return std::optional<std::string>("chunk");
+      },
+      [&result](const absl::StatusOr<SnapshotManifest>& made) { result = made.status(); });
+  started.get_future().wait();
+  storage.reset();
+  EXPECT_TRUE(IsGivenUp(result)) << result;
+  EXPECT_NE(result.message().find("stopping"), std::string::npos) << result;
+}
+
 TEST_F(FullDiskTest, AReceivedSnapshotIsGivenUpAndTakenWhenThereIsRoom) {
   Storage& storage = Open();
   const std::vector<std::string> chunks = Chunks(12);
