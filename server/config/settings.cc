@@ -488,8 +488,8 @@ constexpr auto kSettings = std::to_array<Setting>({
         3650 * kDayMs),
     NumberSetting<&C::disk_reserve_bytes>(
         "disk-reserve-bytes",
-        "Reject writes that grow the metadata while a majority has less free disk space than this; "
-        "0: 256 MiB or two snapshots and their log, at most a tenth of the disk",
+        "Reject puts and other growth while a majority has less free disk space than this, or than "
+        "the next snapshot needs; 0: 256 MiB, at most a tenth of the disk",
         0, 1048576 * kMiB),
     MillisSetting<&C::shutdown_timeout>(
         "shutdown-timeout-ms",

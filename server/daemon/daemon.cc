@@ -21,6 +21,7 @@
 #include "server/base/status_macros.h"
 #include "server/bootstrap/kafka_settings.h"
 #include "server/metadata/configs/config_keys.h"
+#include "server/metadata/record_codec.h"
 #include "server/node/describe_quorum.h"
 #include "server/observability/node_metrics.h"
 #include "server/offline/format.h"
@@ -84,6 +85,7 @@ NodeConfig MakeNodeConfig(const ServerConfig& config, const MetaProperties& prop
   node.snapshots.retention_bytes = config.log_retention_bytes;
   node.snapshots.retention_age = config.log_retention_age;
   node.disk_space.reserve_bytes = config.disk_reserve_bytes;
+  node.disk_space.largest_write_bytes = kMaxBatchBytes;
   node.controller.policy.max_lease = config.max_lease;
   node.controller.broker_session_timeout = config.broker_session_timeout;
   node.controller.requests.max_count = static_cast<size_t>(config.request_id_max_count);
@@ -263,9 +265,7 @@ absl::Status Daemon::OpenStorage() {
                                   if (!is_started_.load()) {
                                     EndStart(status);
                                   }
-                                  LogError("storage", "the data directory failed verification: {}",
-                                           status.ToString());
-                                  std::_Exit(kExitStorageFailed);
+                                  ExitOnStorageFailure(status);
                                 },
                             .on_synced = [this](Duration took) { metrics_.ObserveSync(took); },
                             .memtable_bytes = MemtableBytes(config_)}));

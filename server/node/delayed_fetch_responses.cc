@@ -6,23 +6,25 @@
 
 namespace kvorum {
 
-bool DelayedFetchResponses::Take(TimePoint now, bool is_full, raft::ResponseReceived& answer) {
+bool DelayedFetchResponses::Take(TimePoint now, int64_t capacity_bytes,
+                                 raft::ResponseReceived& answer) {
   auto* fetch = std::get_if<raft::FetchResponse>(&answer.response);
   if (fetch == nullptr || fetch->header.error != raft::RaftError::kNone) {
     return false;
   }
-  if (is_full && !fetch->batches.empty()) {
+  if (!fetch->batches.empty()) {
     // Leading control batches are kept, because no reads are served until an epoch's first record
     // commits.
-    const auto first_left_out =
-        std::find_if_not(fetch->batches.begin(), fetch->batches.end(),
-                         [](const auto& batch) { return batch.is_control; });
+    const auto first_left_out = std::ranges::find_if(fetch->batches, [&](const RecordBatch& batch) {
+      capacity_bytes -= static_cast<int64_t>(batch.encoded_size());
+      return capacity_bytes < 0 && !batch.is_control;
+    });
     const bool is_any_taken = first_left_out != fetch->batches.begin();
     fetch->batches.erase(first_left_out, fetch->batches.end());
     if (is_any_taken) {
       return false;
     }
-  } else if (!fetch->snapshot_id.has_value() || (!is_full && now >= next_copy_)) {
+  } else if (!fetch->snapshot_id.has_value() || (capacity_bytes > 0 && now >= next_copy_)) {
     return false;
   }
   if (fetch->snapshot_id.has_value()) {

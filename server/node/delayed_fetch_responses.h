@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <deque>
 #include <optional>
 
@@ -18,9 +19,9 @@ class DelayedFetchResponses {
   DelayedFetchResponses(Duration delay, Duration copy_interval)
       : delay_(delay), copy_interval_(copy_interval) {}
 
-  // Returns true if `answer` has data that cannot be stored. TakeDue later returns it without the
-  // data.
-  bool Take(TimePoint now, bool is_full, raft::ResponseReceived& answer);
+  // Removes the batches beyond `capacity_bytes` from `answer`. Returns true if none of its data can
+  // be stored. TakeDue later returns it without the data.
+  bool Take(TimePoint now, int64_t capacity_bytes, raft::ResponseReceived& answer);
   // Reports that a snapshot from the leader did not fit on the disk.
   void OnCopyGivenUp(TimePoint now) { next_copy_ = now + copy_interval_; }
 

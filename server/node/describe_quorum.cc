@@ -42,7 +42,9 @@ v1::ReplicaStatus MakeStatus(const raft::ReplicaDescription& replica, TimePoint 
 void AddWhatPeersSaid(const KnownPeers& peers, TimePoint now, v1::ReplicaStatus& replica) {
   const NodeId id(replica.node_id());
   replica.set_client_endpoint(peers.EndpointOf(id));
-  if (const auto profile = peers.ProfileOf({id, *Uuid::Parse(replica.directory_id())})) {
+  const ReplicaKey key{id, *Uuid::Parse(replica.directory_id())};
+  replica.set_loading(peers.IsLoading(key));
+  if (const auto profile = peers.ProfileOf(key)) {
     replica.set_kafka_directory_id(profile->directory_id.ToString());
   }
   const auto& disks = peers.disks();
@@ -104,6 +106,14 @@ void AddRivals(const raft::RaftDescription& raft, TimePoint now,
   }
   if (raft.yielded_to.has_value()) {
     response.set_yielded_to(raft.yielded_to->value());
+  }
+}
+
+void AddCopyProgress(const raft::RaftDescription& raft, v1::DescribeQuorumResponse& response) {
+  if (const auto& copied = raft.copied_snapshot; copied.has_value() && copied->chunk_count > 0) {
+    v1::SnapshotCopyProgress& progress = *response.mutable_snapshot_copy();
+    progress.set_total_bytes(copied->size_bytes);
+    progress.set_copied_bytes(copied->size_bytes * raft.copied_chunks / copied->chunk_count);
   }
 }
 
@@ -245,6 +255,7 @@ v1::DescribeQuorumResponse DescribeQuorum(const raft::RaftDescription& raft,
       raft.latest_snapshot.has_value() ? raft.latest_snapshot->offset.value() : -1);
   response.set_quarantined(raft.is_quarantined);
   AddRivals(raft, now, response);
+  AddCopyProgress(raft, response);
   for (const auto& [id, voter] : raft.committed_voters.voters()) {
     *response.add_committed_voters() = MakeQuorumVoter(voter);
   }

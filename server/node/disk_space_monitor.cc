@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <limits>
 #include <string>
 
 #include "server/base/errors.h"
@@ -14,6 +15,12 @@ namespace {
 constexpr int64_t kUsualReserveBytes = 256 << 20;
 constexpr int64_t kLargestShareOfDisk = 10;  // a divisor: at most one tenth
 constexpr int64_t kPercentToRecover = 120;
+// A batch is stored in the write-ahead log and in a table, and can enlarge the next snapshot.
+constexpr int64_t kCopiesInLog = 2;
+constexpr int64_t kCopiesOnDisk = 3;
+constexpr int64_t kSnapshotMarginShare = 16;  // a divisor
+// After this time, older files are taken to stay, for example because a replica is copying them.
+constexpr Duration kDeletionWait = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -31,37 +38,128 @@ std::string_view DiskLevelName(DiskLevel level) {
   return "unknown";
 }
 
-void DiskSpaceMonitor::SetReserve(int64_t snapshot_bytes, int64_t log_bytes) {
+int64_t DiskSpaceMonitor::SnapshotThreshold(int64_t margin_percent) const {
+  const int64_t margin = std::max({space_.needed_bytes / 2, snapshot_bytes_ / kSnapshotMarginShare,
+                                   kCopiesInLog * config_.largest_write_bytes});
+  return snapshot_bytes_ + space_.needed_bytes + margin * margin_percent / 100;
+}
+
+void DiskSpaceMonitor::SetReserve() {
   reserve_bytes_ = config_.reserve_bytes;
   if (reserve_bytes_ == 0) {
-    reserve_bytes_ = std::min({std::max(kUsualReserveBytes, 2 * (snapshot_bytes + log_bytes)),
-                               space_.size_bytes / kLargestShareOfDisk,
+    reserve_bytes_ = std::min({kUsualReserveBytes, space_.size_bytes / kLargestShareOfDisk,
                                // A disk that was already this full at startup must keep working.
                                *free_at_start_ / 2});
   }
-  reserve_bytes_ = std::max(reserve_bytes_, space_.needed_bytes * 3 / 2);
+  reserve_bytes_ = std::max(reserve_bytes_, SnapshotThreshold(100));
 }
 
-DiskLevel DiskSpaceMonitor::LevelFor(int64_t free_bytes, int64_t percent) const {
-  const auto is_below = [&](int64_t bound) { return free_bytes < bound / 100 * percent; };
-  return is_below(space_.needed_bytes)  ? DiskLevel::kFull
-         : is_below(reserve_bytes_)     ? DiskLevel::kShort
-         : is_below(2 * reserve_bytes_) ? DiskLevel::kLow
-                                        : DiskLevel::kAmple;
+void DiskSpaceMonitor::SetUsableBytes(TimePoint now) {
+  const int64_t expected = usable_bytes_ - (check_.log_bytes - measured_log_bytes_);
+  usable_bytes_ = space_.free_bytes + check_.snapshot_written_bytes;
+  // The older files can be a little smaller than the snapshot that has replaced them.
+  const bool are_deleted =
+      check_.snapshot_written_bytes == 0 && usable_bytes_ >= expected - replaced_bytes_ / 4;
+  if (are_deleted || now >= deletion_deadline_) {
+    replaced_bytes_ = 0;
+  }
+  usable_bytes_ += std::clamp<int64_t>(expected - usable_bytes_, 0, replaced_bytes_);
+  measured_log_bytes_ = check_.log_bytes;
 }
 
-bool DiskSpaceMonitor::OnMeasured(TimePoint now, const DiskSpace& space, int64_t snapshot_bytes,
-                                  int64_t log_bytes) {
+DiskLevel DiskSpaceMonitor::LevelAt(int64_t percent) const {
+  // The snapshot's share is not scaled, because a disk of three times its size could never recover.
+  const int64_t reserve = snapshot_bytes_ + (reserve_bytes_ - snapshot_bytes_) * percent / 100;
+  if (space_.free_bytes < space_.needed_bytes * percent / 100) {
+    return DiskLevel::kFull;
+  }
+  if (usable_bytes_ < reserve) {
+    return DiskLevel::kShort;
+  }
+  return usable_bytes_ < 2 * reserve ? DiskLevel::kLow : DiskLevel::kAmple;
+}
+
+int64_t DiskSpaceMonitor::Allowance() const {
+  if (!has_measured()) {
+    return std::numeric_limits<int64_t>::max();
+  }
+  int64_t distance = std::max<int64_t>(0, space_.free_bytes - space_.needed_bytes);
+  for (const int64_t threshold : {2 * reserve_bytes_, reserve_bytes_, SnapshotThreshold(50)}) {
+    if (usable_bytes_ >= threshold) {
+      distance = std::min(distance, usable_bytes_ - threshold);
+    }
+  }
+  return distance / kCopiesOnDisk;
+}
+
+bool DiskSpaceMonitor::IsOutdated() const {
+  // Half of the allowance remains for the writes during the measurement. The second limit lets a
+  // busy node notice other programs' files in time.
+  return unmeasured_bytes() > Allowance() / 2 ||
+         (space_.needed_bytes > 0 && unmeasured_bytes() > space_.needed_bytes / 2);
+}
+
+TimePoint DiskSpaceMonitor::NextCheck() const {
+  return next_check_ != kNever && IsOutdated() ? TimePoint() : next_check_;
+}
+
+void DiskSpaceMonitor::BeginCheck(int64_t snapshot_written_bytes) {
+  check_ = {.log_bytes = log_bytes_,
+            .snapshot_written_bytes = snapshot_written_bytes,
+            .is_early = IsOutdated()};
+  next_check_ = kNever;
+}
+
+void DiskSpaceMonitor::OnUnknown(TimePoint now) {
+  next_check_ = now + config_.check_interval;
+  measured_log_bytes_ = check_.log_bytes;
+}
+
+void DiskSpaceMonitor::OnSnapshotMade(TimePoint now, int64_t bytes) {
+  replaced_bytes_ = bytes;
+  deletion_deadline_ = now + kDeletionWait;
+}
+
+bool DiskSpaceMonitor::MayAppend(int64_t pending_bytes) const {
+  return unmeasured_bytes() + pending_bytes <= Allowance();
+}
+
+int64_t DiskSpaceMonitor::LogCapacity(bool is_snapshot_running) const {
+  if (!has_measured()) {
+    return std::numeric_limits<int64_t>::max();
+  }
+  const int64_t free_bytes = is_snapshot_running
+                                 ? std::min(space_.free_bytes, usable_bytes_ - snapshot_bytes_)
+                                 : space_.free_bytes;
+  const int64_t capacity = (free_bytes - space_.needed_bytes) / kCopiesInLog - unmeasured_bytes();
+  return level_ == DiskLevel::kFull ? 0 : std::max<int64_t>(0, capacity);
+}
+
+bool DiskSpaceMonitor::FitsSnapshot(int64_t bytes) const {
+  return !has_measured() || space_.free_bytes - unmeasured_bytes() >= bytes + space_.needed_bytes;
+}
+
+bool DiskSpaceMonitor::NeedsSnapshot(int64_t freed_bytes) const {
+  // The snapshot starts halfway to the reserve, which leaves the other half to the writes during
+  // it. Close to the reserve, it must still free enough to be worth its cost.
+  const int64_t least = (SnapshotThreshold(100) - SnapshotThreshold(0)) / 2;
+  return level_ != DiskLevel::kAmple &&
+         freed_bytes > std::max(least, usable_bytes_ - unmeasured_bytes() - reserve_bytes_);
+}
+
+bool DiskSpaceMonitor::OnMeasured(TimePoint now, const DiskSpace& space, int64_t snapshot_bytes) {
   next_check_ = now + config_.check_interval;
   space_ = space;
+  snapshot_bytes_ = snapshot_bytes;
   free_at_start_ = free_at_start_.value_or(space.free_bytes);
-  SetReserve(snapshot_bytes, log_bytes);
+  SetUsableBytes(now);
+  SetReserve();
   const DiskLevel before = level_;
-  const DiskLevel seen = LevelFor(space.free_bytes, 100);
-  const DiskLevel calm = LevelFor(space.free_bytes, kPercentToRecover);
+  const DiskLevel seen = LevelAt(100);
+  const DiskLevel calm = LevelAt(kPercentToRecover);
   if (seen > level_) {
-    // The level worsens only after two measurements in a row, to ignore short-lived files.
-    level_ = std::max(level_, std::min(seen, last_seen_));
+    // Other programs' files can be short-lived, so they count only at the second measurement.
+    level_ = check_.is_early ? seen : std::max(level_, std::min(seen, last_seen_));
   }
   last_seen_ = seen;
   KVORUM_MUTANT(RoomNeverBack, return level_ != before);
@@ -102,7 +200,11 @@ absl::Status DiskSpaceMonitor::CheckGrowth(const ReplicaKey& self,
     }
   }
   if (with_room >= voters.majority()) {
-    return absl::OkStatus();
+    return HasRoom(self, self) || usable_bytes_ >= SnapshotThreshold(50)
+               ? absl::OkStatus()
+               : MakeError(ErrorReason::LEADER_NOT_AVAILABLE,
+                           "the disk of this controller is nearly full, so it is handing its "
+                           "leadership over; try again shortly");
   }
   return MakeError(
       ErrorReason::DISK_SPACE_LOW,

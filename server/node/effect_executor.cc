@@ -60,6 +60,7 @@ void EffectExecutor::Run(Now now, raft::Effects effects) {
     if (auto* fetch = std::get_if<raft::FetchRequest>(&send.request)) {
       fetch->kafka_profile = profile_;
       fetch->asks_to_vote = asks_to_vote_;
+      fetch->is_loading = is_loading_;
       if (!has_room_ && !fetch->is_quarantined) {
         fetch->disk = raft::DiskState::kNoRoom;
       }
@@ -133,6 +134,7 @@ void EffectExecutor::SubmitWrite(StorageWrite write) {
         return;
       }
       inflight_bytes_ -= bytes;
+      durable_bytes_ += static_cast<int64_t>(bytes);
       ports_.target.OnWriteDone(now, raft::WriteDone{id});
     });
   });

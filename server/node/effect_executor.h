@@ -60,6 +60,7 @@ class EffectExecutor {
 
   // Said with every fetch: this node's disk has room for more.
   void SetHasRoom(bool has_room) { has_room_ = has_room; }
+  void SetIsLoading(bool is_loading) { is_loading_ = is_loading; }
   void SetMayBeUnused(bool may_be_unused) { may_be_unused_ = may_be_unused; }
   void SetProfile(const std::optional<KafkaProfile>& profile, bool asks_to_vote) {
     profile_ = profile;
@@ -68,6 +69,8 @@ class EffectExecutor {
 
   // Bytes of batches submitted and not yet durable.
   size_t inflight_bytes() const { return inflight_bytes_; }
+  // Returns the bytes of all batches that this process has made durable.
+  int64_t durable_bytes() const { return durable_bytes_; }
 
   // Of peers; answers that still need the log are among them.
   size_t unanswered_requests() const { return waiting_.size(); }
@@ -102,10 +105,12 @@ class EffectExecutor {
   raft::RequestToken last_token_{0};
   std::map<raft::RequestToken, ReplyDone> waiting_;
   size_t inflight_bytes_ = 0;
+  int64_t durable_bytes_ = 0;
   std::optional<KafkaProfile> profile_;
   bool asks_to_vote_ = false;
   bool may_be_unused_ = false;
   bool has_room_ = true;
+  bool is_loading_ = false;
   bool failed_ = false;
 };
 

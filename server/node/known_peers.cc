@@ -80,6 +80,17 @@ void KnownPeers::NoteOwnDisk(TimePoint now, bool has_room) {
   }
 }
 
+void KnownPeers::NoteLoading(const ReplicaKey& replica, bool is_loading) {
+  if (!is_loading) {
+    loading_.erase(replica);
+    return;
+  }
+  if (loading_.size() >= kMaxKnownDisks) {
+    loading_.clear();  // running replicas return with their next fetch
+  }
+  loading_.insert(replica);
+}
+
 std::string KnownPeers::EndpointOf(NodeId node) const {
   const auto it = endpoints_.find(node);
   return it == endpoints_.end() ? "" : it->second;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -56,6 +57,9 @@ class KnownPeers {
   void NoteDisk(TimePoint now, const ReplicaKey& replica, raft::DiskState disk);
   // Records whether the local disk has enough free space.
   void NoteOwnDisk(TimePoint now, bool has_room);
+  // Records whether `replica` is still loading its metadata.
+  void NoteLoading(const ReplicaKey& replica, bool is_loading);
+  bool IsLoading(const ReplicaKey& replica) const { return loading_.contains(replica); }
   // Replaces the results of the previous round of address checks.
   void SetAddressFailures(AddressFailures failures) { address_failures_ = std::move(failures); }
   const AddressFailures& address_failures() const { return address_failures_; }
@@ -79,6 +83,7 @@ class KnownPeers {
   std::map<NodeId, LevelRange> levels_;                  // of voters
   std::map<ReplicaKey, NotedDisk> disks_;
   std::map<ReplicaKey, KafkaProfile> profiles_;
+  std::set<ReplicaKey> loading_;
   AddressFailures address_failures_;
 };
 

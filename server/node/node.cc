@@ -84,6 +84,8 @@ class Node::Target : public EffectTarget {
   void OnWriteDone(Now now, raft::WriteDone done) override {
     node_.Step(now, done);
     node_.recent_.Evict(node_.core_.durable_end_offset());
+    node_.disk_space_.OnLogWritten(node_.executor_.durable_bytes());
+    node_.MaybeMeasureDisk(now);
     node_.MaybeMakeSnapshot(now);
   }
   void OnInstalled(const SnapshotManifest& manifest) override { node_.snapshots_.Load(manifest); }
@@ -156,7 +158,8 @@ Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Rand
                 config_.client_endpoint, config_.kafka_endpoint),
       snapshot_target_(std::make_unique<SnapshotTarget>(*this)),
       snapshots_(config_.snapshots,
-                 {ports.storage, ports.host, core_, *snapshot_target_, step_raft_}, recovered),
+                 {ports.storage, ports.host, core_, *snapshot_target_, step_raft_, disk_space_},
+                 recovered),
       serving_state_(
           {config_.raft, core_, applier_, controller_, peers_, disk_space_, executor_, freshness_}),
       read_offsets_({config_.raft, config_.client_endpoint, core_, serving_state_, ports.transport,
@@ -223,6 +226,7 @@ void Node::HandleRaftRequest(Now now, raft::RaftRequest request,
       if (core_.voters().Contains(header.sender)) {
         disk_space_.NoteVoter(header.sender, fetch->disk != raft::DiskState::kNoRoom);
       }
+      peers_.NoteLoading(header.sender, fetch->is_loading);
       peers_.NoteProfile(header.sender, fetch->kafka_profile, core_.voters());
       MaybePromote(now, *fetch);
     }
@@ -236,8 +240,12 @@ void Node::HandleRaftResponse(Now now, NodeId from, raft::CorrelationId id,
                               raft::RaftResponse response) {
   peers_.Learn(from, std::nullopt, HeaderOf(response), core_.voters());
   freshness_.OnResponse(now.now, response);
+  if (const auto* fetch = std::get_if<raft::FetchResponse>(&response);
+      fetch != nullptr && !catch_up_end_.has_value()) {
+    catch_up_end_ = fetch->high_watermark;
+  }
   raft::ResponseReceived answer{from, id, std::move(response)};
-  if (!held_answers_.Take(now.now, disk_space_.level() == DiskLevel::kFull, answer)) {
+  if (!held_answers_.Take(now.now, disk_space_.LogCapacity(snapshots_.is_making()), answer)) {
     Step(now, std::move(answer));
   }
 }
@@ -328,12 +336,6 @@ void Node::OnApplied(Now now) {
   reads_.OnApplied(now);
   requests().OnApplied();
   MaybeActivate(now);
-}
-
-void Node::MaybeMakeSnapshot(Now now) {
-  if (serving_state_.CheckServes().ok()) {
-    snapshots_.MaybeMake(now, applier_.image(), applier_.chain_hash());
-  }
 }
 
 void Node::OnLeadership(Now now, const raft::LeadershipChange& change) {
@@ -432,7 +434,10 @@ bool Node::is_shut_down() const {
 }
 
 bool Node::accepts_commands() const {
-  return executor_.inflight_bytes() + appender_->bytes() < config_.max_inflight_append_bytes;
+  const size_t pending = executor_.inflight_bytes() + appender_->bytes();
+  return pending < config_.max_inflight_append_bytes &&
+         (!core_.is_leader() || serving_state_.is_draining() ||
+          disk_space_.MayAppend(static_cast<int64_t>(pending)));
 }
 
 void Node::PublishLeader() {
@@ -470,6 +475,7 @@ void Node::EndTurn(Now now) {
     MaybeFinishDraining(now);
     std::optional<raft::Effects> effects = core_.TakeEffects();
     appender_->OnTakenOver();
+    executor_.SetIsLoading(IsLoading());
     if (!effects.has_value() && !is_apply_due_) {
       break;
     }
@@ -484,6 +490,7 @@ void Node::EndTurn(Now now) {
     }
   }
   if (!executor_.failed()) {
+    peers_.NoteLoading(config_.raft.self, IsLoading());
     promotions_.ExpireSuccessor(now.now, core_);
     PublishLeader();
     if (const auto freshness = freshness_.Update(now.now, applier_.applied_end())) {

@@ -126,7 +126,8 @@ class Node {
   // Executes the effects of all events since the last call.
   void EndTurn(Now now);
 
-  // Client writes wait in their lane while this is false (too much is not yet durable).
+  // Client writes wait in their lane while this is false, because too much is not yet durable, or
+  // the disk must be measured first.
   bool accepts_commands() const;
 
   const raft::RaftCore& core() const { return core_; }
@@ -159,6 +160,8 @@ class Node {
   void OnCommittedRead(Now now, const absl::StatusOr<std::vector<RecordBatch>>& batches);
   void Apply(Now now, const std::vector<RecordBatch>& batches);
   void OnApplied(Now now);
+  // Returns true while this node loads a snapshot or replays the log from its disk.
+  bool IsLoading() const;
   void MaybeMakeSnapshot(Now now);
   void OnLeadership(Now now, const raft::LeadershipChange& change);
   void MaybeActivate(Now now);
@@ -194,7 +197,9 @@ class Node {
   DelayedFetchResponses held_answers_;
   LogMeter log_meter_{[this](Duration took) { ports_.observer.OnCommitted(took); }};
 
-  bool is_apply_due_ = false;  // at the end of the turn
+  const Offset recovered_end_ = core_.log_end_offset();
+  std::optional<Offset> catch_up_end_;  // the first high watermark that a leader has sent
+  bool is_apply_due_ = false;           // at the end of the turn
   bool is_apply_read_outstanding_ = false;
   // Elected, but not active until the epoch's first record commits.
   std::optional<raft::LeadershipChange> won_;

@@ -1,4 +1,6 @@
-// The part of Node that measures free disk space and hands leadership over when it runs low.
+// The part of Node that measures free disk space, takes snapshots, and hands leadership over when
+// the space runs low.
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -22,7 +24,7 @@ void Node::MaybeMeasureDisk(Now now) {
   if (now.now < disk_space_.NextCheck() || serving_state_.is_draining()) {
     return;
   }
-  disk_space_.BeginCheck();
+  disk_space_.BeginCheck(snapshots_.written_bytes());
   ports_.storage.MeasureSpace([this](absl::StatusOr<DiskSpace> space) {
     ports_.host.Post([this, space = std::move(space)](Now later) { OnDiskMeasured(later, space); });
   });
@@ -33,9 +35,7 @@ void Node::OnDiskMeasured(Now now, const absl::StatusOr<DiskSpace>& space) {
     disk_space_.OnUnknown(now.now);
     return;
   }
-  const auto& snapshots = core_.snapshots();
-  const int64_t snapshot_bytes = snapshots.empty() ? 0 : snapshots.back().size_bytes;
-  if (disk_space_.OnMeasured(now.now, *space, snapshot_bytes, snapshots_.LogBytesPerSnapshot())) {
+  if (disk_space_.OnMeasured(now.now, *space, snapshots_.ExpectedBytes(*applier_.image()))) {
     next_hand_over_ = now.now + kHandOverDelay;
     ports_.observer.OnDiskLevel(disk_space_);
     const bool has_room = disk_space_.HasRoom(config_.raft.self, config_.raft.self);
@@ -43,7 +43,23 @@ void Node::OnDiskMeasured(Now now, const absl::StatusOr<DiskSpace>& space) {
     peers_.NoteOwnDisk(now.now, has_room);
     snapshots_.SetDiskLow(now, disk_space_.level() != DiskLevel::kAmple);
   }
+  MaybeMakeSnapshot(now);
   MaybeLetOthersLead(now);
+}
+
+bool Node::IsLoading() const {
+  const Offset stored_end =
+      std::max(core_.log_start_offset(), std::min(recovered_end_, core_.log_end_offset()));
+  return applier_.applied_end() < stored_end || is_apply_read_outstanding_ || is_apply_due_;
+}
+
+void Node::MaybeMakeSnapshot(Now now) {
+  if (serving_state_.CheckServes().ok()) {
+    // A snapshot would slow down the recovery, and be outdated when that ends.
+    const bool is_caught_up =
+        !IsLoading() && (core_.is_leader() || applier_.applied_end() >= catch_up_end_);
+    snapshots_.MaybeMake(now, applier_.image(), applier_.chain_hash(), is_caught_up);
+  }
 }
 
 void Node::MaybeLetOthersLead(Now now) {

@@ -14,6 +14,19 @@
 #include "storage/snapshot_rules.h"
 
 namespace kvorum {
+namespace {
+
+// Estimates the encoded size of the kinds of metadata that can be large.
+int64_t EstimateBytes(const MetadataImage& image) {
+  constexpr int64_t kBytesPerRecord = 56;  // besides keys, values and stored responses
+  const auto records =
+      image.entries().total.count +
+      static_cast<int64_t>(image.topics().partition_count + image.requests().count);
+  return image.entries().total.bytes + static_cast<int64_t>(image.requests().bytes) +
+         records * kBytesPerRecord;
+}
+
+}  // namespace
 
 struct Snapshots::Loading {
   explicit Loading(SnapshotManifest from)
@@ -110,6 +123,7 @@ void Snapshots::FinishLoading(Now now, const std::shared_ptr<Loading>& loading) 
   }
   last_made_ = now.now;
   snapshot_bytes_ = applied_bytes_;
+  uncounted_bytes_ = std::max<int64_t>(0, manifest.size_bytes - EstimateBytes(*image));
   ports_.owner.OnImageLoaded(now, std::move(image), manifest.chain_hash);
 }
 
@@ -126,7 +140,7 @@ TimePoint Snapshots::DueAt() const {
   return is_waiting && last_made_ != kNever ? last_made_ + config_.max_interval : kNever;
 }
 
-int64_t Snapshots::LogBytesPerSnapshot() const {
+int64_t Snapshots::DueBytes() const {
   if (config_.max_log_bytes > 0) {
     return config_.max_log_bytes;
   }
@@ -134,12 +148,14 @@ int64_t Snapshots::LogBytesPerSnapshot() const {
   return std::max(config_.min_log_bytes, snapshots.empty() ? 0 : snapshots.back().size_bytes);
 }
 
-int64_t Snapshots::DueBytes() const {
-  // An early snapshot lets a low disk delete its log.
-  constexpr int64_t kEarlyDivisor = 4;
-  return is_disk_low_ && config_.max_log_bytes == 0
-             ? std::max(config_.min_log_bytes, LogBytesPerSnapshot() / kEarlyDivisor)
-             : LogBytesPerSnapshot();
+int64_t Snapshots::ExpectedBytes(const MetadataImage& image) const {
+  return is_loading() ? loading_->manifest.size_bytes : EstimateBytes(image) + uncounted_bytes_;
+}
+
+int64_t Snapshots::FreedBytes(const MetadataImage& image) const {
+  const auto& snapshots = ports_.core.snapshots();
+  const int64_t newest_bytes = snapshots.empty() ? 0 : snapshots.back().size_bytes;
+  return newest_bytes + (applied_bytes_ - snapshot_bytes_) - ExpectedBytes(image);
 }
 
 TimePoint Snapshots::NextDeadline() const {
@@ -148,7 +164,7 @@ TimePoint Snapshots::NextDeadline() const {
 }
 
 void Snapshots::MaybeMake(Now now, const std::shared_ptr<const MetadataImage>& image,
-                          uint64_t chain_hash) {
+                          uint64_t chain_hash, bool is_caught_up) {
   if (const std::optional<Unsynced> asked = std::exchange(unsynced_, std::nullopt)) {
     for (Done& done : std::exchange(waiting_, {})) {
       Make(now, asked->image, asked->chain_hash, std::move(done));
@@ -162,14 +178,17 @@ void Snapshots::MaybeMake(Now now, const std::shared_ptr<const MetadataImage>& i
     MoveLogStart(now);
   }
   is_held_up_ = false;
-  const bool is_due =
-      retry_at_.has_value()
-          ? now.now >= *retry_at_
-          : bytes >= DueBytes() || (bytes > 0 && now.now >= DueAt()) || is_newest_damaged();
+  const bool is_due = retry_at_.has_value()
+                          ? now.now >= *retry_at_
+                          : bytes >= DueBytes() || (bytes > 0 && now.now >= DueAt());
+  // A snapshot frees nothing while a replica is copying an older one.
+  const bool frees_space = lease_end_ == kNever && ports_.disk.NeedsSnapshot(FreedBytes(*image));
+  const bool is_urgent = !retry_at_.has_value() && (is_newest_damaged() || frees_space);
   // While the oldest can't go because it is copied, there is no room for another.
   const bool is_full = lease_end_ != kNever && !is_newest_damaged() &&
                        ports_.core.snapshots().size() >= config_.max_kept;
-  if (is_due && !is_making_ && !is_full) {
+  if ((is_urgent || (is_due && is_caught_up)) && !is_making_ && !is_full &&
+      !ports_.disk.is_awaiting_deletion() && ports_.disk.FitsSnapshot(ExpectedBytes(*image))) {
     Start(now, image, chain_hash);
   }
   is_held_up_ = is_due && !is_making_;
@@ -196,6 +215,14 @@ void Snapshots::Make(Now now, const std::shared_ptr<const MetadataImage>& image,
                                snapshots.size(), snapshots.front().id)));
     return;
   }
+  if (!is_making_ && !ports_.disk.FitsSnapshot(ExpectedBytes(*image))) {
+    const DiskSpace& space = ports_.disk.space();
+    done(MakeError(ErrorReason::DISK_SPACE_LOW,
+                   fmt::format("a snapshot needs about {} bytes of disk space, and {} are free; "
+                               "free up space or enlarge the disk",
+                               ExpectedBytes(*image) + space.needed_bytes, space.free_bytes)));
+    return;
+  }
   if (!is_making_) {
     Start(now, image, chain_hash);
   }
@@ -219,6 +246,8 @@ void Snapshots::Start(Now now, const std::shared_ptr<const MetadataImage>& image
     return;
   }
   is_making_ = true;
+  making_estimate_ = EstimateBytes(*image);
+  written_bytes_ = 0;
   last_made_ = now.now;
   SnapshotManifest manifest = ports_.core.MakeManifest(end, chain_hash);
   manifest.last_append_time_ms = image->provenance().append_time_ms;
@@ -228,7 +257,14 @@ void Snapshots::Start(Now now, const std::shared_ptr<const MetadataImage>& image
   const auto chunker =
       std::make_shared<ImageChunker>(image, Audience::kControllers, config_.chunk_bytes);
   ports_.storage.WriteSnapshot(
-      std::move(manifest), [chunker] { return chunker->Next(); },
+      std::move(manifest),
+      [this, chunker] {
+        std::optional<std::string> chunk = chunker->Next();
+        if (chunk.has_value()) {
+          ports_.host.Post([this, bytes = std::ssize(*chunk)](Now) { written_bytes_ += bytes; });
+        }
+        return chunk;
+      },
       [this, bytes = applied_bytes_](absl::StatusOr<SnapshotManifest> made) {
         ports_.host.Post(
             [this, bytes, made = std::move(made)](Now later) { OnMade(later, bytes, made); });
@@ -251,6 +287,8 @@ void Snapshots::OnMade(Now now, int64_t applied_bytes, absl::StatusOr<SnapshotMa
     return;
   }
   snapshot_bytes_ = std::max(snapshot_bytes_, applied_bytes);
+  uncounted_bytes_ = std::max<int64_t>(0, made->size_bytes - making_estimate_);
+  ports_.disk.OnSnapshotMade(now.now, made->size_bytes);
   bytes_below_[made->id.offset] = applied_bytes;
   ports_.step_raft(now, raft::SnapshotTaken{*made});
   for (const Done& done : std::exchange(waiting_, {})) {
@@ -285,10 +323,11 @@ void Snapshots::MoveLogStart(Now now) {
   }
   const size_t kept_from = FirstKept(now, snapshots);
   KVORUM_MUTANT(RetentionNever, return;);
-  if (kept_from == 0) {
+  const Offset start = snapshots[kept_from].id.offset;
+  // The log before a node's first snapshot stays until the second, unless the disk is low.
+  if (kept_from == 0 && (!is_disk_low_ || start <= ports_.core.log_start_offset())) {
     return;
   }
-  const Offset start = snapshots[kept_from].id.offset;
   if (damaged_end_ < start) {
     damaged_end_.reset();
   }

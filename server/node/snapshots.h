@@ -13,6 +13,7 @@
 #include "server/base/time.h"
 #include "server/metadata/metadata_delta.h"
 #include "server/metadata/metadata_image.h"
+#include "server/node/disk_space_monitor.h"
 #include "server/node/ports.h"
 #include "server/raft/raft_core.h"
 #include "storage/storage.h"
@@ -60,6 +61,7 @@ class Snapshots {
     const raft::RaftCore& core;
     SnapshotOwner& owner;
     StepRaft step_raft;
+    DiskSpaceMonitor& disk;
   };
 
   // `recovered`: what the disk held at the start.
@@ -72,7 +74,9 @@ class Snapshots {
   // Committed batches were applied, or the durable end moved: perhaps a snapshot is due.
   // `chain_hash`: of the log below the image's end.
   void OnApplied(int64_t log_bytes) { applied_bytes_ += log_bytes; }
-  void MaybeMake(Now now, const std::shared_ptr<const MetadataImage>& image, uint64_t chain_hash);
+  // Until the node `is_caught_up`, only a filling disk or damage is a reason for one.
+  void MaybeMake(Now now, const std::shared_ptr<const MetadataImage>& image, uint64_t chain_hash,
+                 bool is_caught_up);
   // One now, whatever the policy says; the newest if nothing was applied since.
   void Make(Now now, const std::shared_ptr<const MetadataImage>& image, uint64_t chain_hash,
             Done done);
@@ -82,9 +86,11 @@ class Snapshots {
   void OnDamaged(const SnapshotId& id);
   // While the disk is low only the newest one and the log behind it are kept.
   void SetDiskLow(Now now, bool is_low);
-  // Returns the amount of log after which a snapshot is due, unless the disk is low.
-  int64_t LogBytesPerSnapshot() const;
+  // Estimates the size of a snapshot of `image`, in constant time.
+  int64_t ExpectedBytes(const MetadataImage& image) const;
   bool is_making() const { return is_making_; }
+  // Returns the bytes that the running snapshot has written, or 0 if none is running.
+  int64_t written_bytes() const { return is_making_ ? written_bytes_ : 0; }
   // The node stops: who waits for one is told so.
   void FailWaiting(const absl::Status& status);
   TimePoint NextDeadline() const;
@@ -100,6 +106,9 @@ class Snapshots {
   void OnMade(Now now, int64_t applied_bytes, absl::StatusOr<SnapshotManifest> made);
   TimePoint DueAt() const;
   int64_t DueBytes() const;
+  // Returns the space that a snapshot of `image` would free by replacing the newest one and its
+  // log.
+  int64_t FreedBytes(const MetadataImage& image) const;
   void MoveLogStart(Now now);
   // Index of the oldest one that stays; sets lease_end_.
   size_t FirstKept(Now now, const std::vector<SnapshotManifest>& snapshots);
@@ -113,6 +122,9 @@ class Snapshots {
   std::shared_ptr<Loading> loading_;
   bool is_making_ = false;
   bool is_held_up_ = false;  // due, but the own disk is behind what is applied: its writes decide
+  int64_t written_bytes_ = 0;    // by the running snapshot
+  int64_t making_estimate_ = 0;  // EstimateBytes of the running snapshot's image
+  int64_t uncounted_bytes_ = 0;  // the part of the newest snapshot that EstimateBytes missed
   std::vector<Done> waiting_;
   // The image that `waiting_` asked for, until this node's own disk has synced its end.
   struct Unsynced {

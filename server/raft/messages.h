@@ -136,6 +136,7 @@ struct FetchRequest {
   DiskState disk = DiskState::kUnknown;         // the requester's own
   std::optional<KafkaProfile> kafka_profile{};  // filled in and read by Node
   bool asks_to_vote = false;                    // likewise
+  bool is_loading = false;                      // likewise
 };
 
 // Largest epoch at or below the one asked for, and where it ends.

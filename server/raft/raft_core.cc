@@ -248,6 +248,11 @@ RaftDescription RaftCore::Describe() const {
     }
     description.replicas = DescribeReplicas(state, *leader);
   }
+  if (const auto* follower = std::get_if<Follower>(&state.role);
+      follower != nullptr && follower->snapshot.has_value()) {
+    description.copied_snapshot = follower->snapshot->manifest;
+    description.copied_chunks = follower->snapshot->chunks;
+  }
   return description;
 }
 

@@ -108,6 +108,9 @@ struct RaftDescription {
   std::vector<ReplicaDescription> replicas;  // leader only: voters by id, then observers
   std::vector<Rival> rivals;
   std::optional<NodeId> yielded_to;  // raft rule D7
+  // The snapshot that this follower is copying, and the number of chunks that it has stored.
+  std::optional<SnapshotManifest> copied_snapshot;
+  int64_t copied_chunks = 0;
 };
 
 // The consensus of KRaft (KIP-595, 853, 996) as a machine: facts in,

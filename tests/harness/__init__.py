@@ -4,14 +4,14 @@ from pathlib import Path
 
 from .controllers import CALL_TIMEOUT_S, Controllers, Quorum
 from .dev_cluster import FREE_PORTS, dev_cluster
-from .namespaces import enter_network
+from .namespaces import enter_mounts, enter_network
 from .processes import Process, run, try_run
 from .relay import Relay
 from .sandbox import Sandbox
 from .waiting import say, wait_for
 
 __all__ = ["CALL_TIMEOUT_S", "FREE_PORTS", "TOP", "USER_ENVIRONMENT", "Controllers", "Process", "Quorum", "Relay",
-           "Sandbox", "dev_cluster", "enter_network", "run", "say", "try_run", "wait_for"]
+           "Sandbox", "dev_cluster", "enter_mounts", "enter_network", "run", "say", "try_run", "wait_for"]
 
 TOP = Path(__file__).resolve().parents[2]
 # These variables are removed from the environment, because they can refer to the user's own cluster.

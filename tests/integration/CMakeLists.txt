@@ -44,6 +44,8 @@ foreach(test manual_test kafka_manual_test secured_manual_test)
 endforeach()
 add_test(NAME auto_join_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/auto_join_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 set_tests_properties(auto_join_test PROPERTIES LABELS integration TIMEOUT 600)
+add_test(NAME filling_disk_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/filling_disk_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+set_tests_properties(filling_disk_test PROPERTIES LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77)
 # The same with TLS and ACLs, but for what expects plaintext or the whole stream, which only brokers get.
 set(secured BrokerTest CliTest FailoverTest FilteredSubscriptionTest MembershipTest ObserverTest PartitionTest
             RestartTest SnapshotTest StatusTest TransactionTest WaitingWritesTest)
@@ -74,4 +76,4 @@ foreach(test integration_test bad_input_test failover_time_test torture_test)
 endforeach()
 kvorum_long_tests(manual_test secured_short_test)
 kvorum_extended_tests(failover_time_test PowerLossTortureShort SnapshotTortureShort manual_test secured_manual_test
-                      kafka_manual_test auto_join_test)
+                      kafka_manual_test auto_join_test filling_disk_test)

@@ -50,6 +50,9 @@ VoterCondition ConditionOf(const v1::DescribeQuorumResponse& leader,
   if (voter.node_id() != leader.header().node_id() && IsBehind(leader, voter)) {
     return VoterCondition::kBehind;
   }
+  if (voter.node_id() != leader.header().node_id() && voter.loading()) {
+    return VoterCondition::kLoading;
+  }
   if (voter.disk() == v1::DISK_STATE_NO_ROOM) {
     return VoterCondition::kDiskFull;
   }
@@ -138,8 +141,9 @@ bool HasOtherHistory(const v1::DescribeQuorumResponse& leader, const v1::Replica
 
 // Adds the problems of a voter that is in contact with the leader. It can have several.
 void AddConnectedVoter(const v1::DescribeQuorumResponse& leader, const v1::ReplicaStatus& voter,
-                       bool is_behind, Severity severity, v1::HealthReport& report) {
+                       VoterCondition condition, Severity severity, v1::HealthReport& report) {
   const int32_t id = voter.node_id();
+  const bool is_behind = condition == VoterCondition::kBehind;
   if (voter.disk() == v1::DISK_STATE_NO_ROOM) {
     AddProblem(
         Kind::kVoterDiskFull, severity,
@@ -151,6 +155,10 @@ void AddConnectedVoter(const v1::DescribeQuorumResponse& leader, const v1::Repli
                fmt::format("Node {} is {} records behind the leader.", id,
                            leader.log_end_offset() - std::max<int64_t>(0, voter.log_end_offset())),
                "Wait for it to catch up. If it does not, check its disk and network.", report);
+  } else if (condition == VoterCondition::kLoading) {
+    AddProblem(Kind::kVoterBehind, severity,
+               fmt::format("Node {} is still loading the metadata, so it cannot take over.", id),
+               "Wait for it before you stop another controller.", report);
   }
   if (voter.has_address_problem()) {
     AddProblem(Kind::kVoterAddress, severity,
@@ -211,7 +219,7 @@ void SetQuorumState(const v1::DescribeQuorumResponse& leader, const Conditions& 
   const int total = leader.voters_size();
   const int majority = MajorityOf(leader);
   const int healthy = CountVoters(conditions, {kOk});
-  const int in_sync = CountVoters(conditions, {kOk, kDiskFull, kBadAddress});
+  const int in_sync = CountVoters(conditions, {kOk, kLoading, kDiskFull, kBadAddress});
   const int with_space = static_cast<int>(
       std::count_if(leader.voters().begin(), leader.voters().end(),
                     [](const auto& voter) { return voter.disk() != v1::DISK_STATE_NO_ROOM; }));
@@ -289,7 +297,7 @@ void AssessVoters(const v1::DescribeQuorumResponse& leader, const Contacts& cont
     } else if (condition == VoterCondition::kDown) {
       AddDownVoter(leader, voter, contact, severity, report);
     } else {
-      AddConnectedVoter(leader, voter, condition == VoterCondition::kBehind, severity, report);
+      AddConnectedVoter(leader, voter, condition, severity, report);
     }
     AddVoterWarnings(voter, condition, contact, report);
   }

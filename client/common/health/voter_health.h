@@ -30,6 +30,7 @@ enum class VoterCondition {
   kBadDirectory,  // quarantined, not yet joined or reformatted
   kDown,          // has no contact with the leader
   kBehind,        // fetches, but does not keep up
+  kLoading,       // keeps up, but could not lead before it has loaded the metadata
   kDiskFull,      // keeps up, but is too low on space for the metadata to grow
   kBadAddress,    // keeps up, but the other voters could not reach it in an election
 };

@@ -51,12 +51,11 @@ absl::StatusOr<CommandResult<v1::DeleteEntryResponse>> Execute(
 // Returns the record that deletes `entry`.
 v1::MetadataRecord RemovalOf(const StoredEntry& entry);
 
-// Not for an entry that gets no longer.
+// An overwrite counts too, because it adds its whole value to the log.
 template <typename Put>
   requires std::same_as<Put, v1::PutEntryRequest> || std::same_as<Put, v1::PutExpiringEntryRequest>
-bool MayGrow(const Put& request, const MetadataImage& image) {
-  const StoredEntry* current = image.entries().Find(request.key(), request.namespace_());
-  return current == nullptr || request.value().size() > current->value().size();
+bool MayGrow(const Put&, const MetadataImage&) {
+  return true;
 }
 inline bool MayGrow(const v1::DeleteEntryRequest&, const MetadataImage&) { return false; }
 

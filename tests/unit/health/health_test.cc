@@ -97,6 +97,15 @@ TEST(HealthTest, ADownVoterIsCriticalOnlyWithoutFaultTolerance) {
   EXPECT_EQ(Assess(view).problems(0).severity(), "critical");
 }
 
+TEST(HealthTest, LoadingVotersCommitWritesButAddNoFaultTolerance) {
+  View view = HealthyView();
+  Voter(view, 2).set_loading(true);
+  EXPECT_EQ(Brief(Assess(view)), "degraded 0 voter_behind");
+  EXPECT_THAT(Assess(view).problems(0).text(), HasSubstr("still loading"));
+  Voter(view, 3).set_loading(true);
+  EXPECT_EQ(Brief(Assess(view)), "degraded 0 voter_behind voter_behind");
+}
+
 TEST(HealthTest, AFullDiskAndAStoppedVoterStopWrites) {
   View view = HealthyView();
   Voter(view, 3).set_disk(v1::DISK_STATE_NO_ROOM);

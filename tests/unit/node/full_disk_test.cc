@@ -68,7 +68,7 @@ TEST_F(FullDisksTest, AMajorityWithoutRoomRefusesWhatGrowsAndNothingElse) {
   cluster.RunFor(seconds(5));
   EXPECT_TRUE(cluster.at(leader).node().is_read_only());
   EXPECT_EQ(Put("another value, longer than the first")->reason(), ErrorReason::DISK_SPACE_LOW);
-  EXPECT_TRUE(Put("small")->is_ok());
+  EXPECT_EQ(Put("small")->reason(), ErrorReason::DISK_SPACE_LOW) << "it would grow the log";
   v1::DeleteEntryRequest deletion;
   deletion.set_key("key");
   EXPECT_TRUE(Run(deletion)->is_ok());
@@ -197,6 +197,17 @@ TEST_F(FullDisksTest, ASnapshotWithoutRoomIsMadeLater) {
   EXPECT_TRUE(core(full).snapshots().empty());
   SetFree(full, kDisk);
   cluster.RunUntil([&] { return !core(full).snapshots().empty(); });
+}
+
+TEST_F(FullDisksTest, ALowDiskDeletesTheLogBeforeItsFirstSnapshot) {
+  cluster.base_config.snapshots.max_log_bytes = 1000;
+  StartAll();
+  ASSERT_TRUE(Put(std::string(1000, 'v'))->is_ok());
+  ASSERT_EQ(core(leader).snapshots().size(), 1U);
+  ASSERT_EQ(core(leader).log_start_offset(), Offset(0));
+  SetFree(leader, kReserve * 3 / 2);
+  cluster.RunFor(seconds(5));
+  EXPECT_EQ(core(leader).log_start_offset(), core(leader).snapshots().front().id.offset);
 }
 
 TEST_F(FullDisksTest, ACopyWithoutRoomIsMadeLater) {

@@ -207,7 +207,8 @@ TEST_F(SnapshotsTest, ReadingOnInAReplacedOneIsNoError) {
   MemoryStorage& storage = cluster.at(1).storage();
   ImmediateHost host;
   CountingOwner owner;
-  Snapshots snapshots({}, {storage, host, core(1), owner, [](Now, raft::Event) {}},
+  DiskSpaceMonitor disk({});
+  Snapshots snapshots({}, {storage, host, core(1), owner, [](Now, raft::Event) {}, disk},
                       RecoveredState());
   SnapshotManifest manifest;
   manifest.chunk_count = 1;
