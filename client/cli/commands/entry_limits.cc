@@ -95,6 +95,22 @@ ExitCode ShowChangedLimits(const CommandContext& context) {
                    });
 }
 
+// Returns the resources that a controller needs for that many entries, by the manual's sizing
+// rules.
+std::string LimitCostText(int64_t entry_count, int64_t size_bytes) {
+  constexpr double kGiB = 1 << 30;
+  constexpr double kMemoryPerEntry = 330;
+  constexpr double kDiskPerEntry = 56;
+  const auto count = static_cast<double>(entry_count);
+  const auto bytes = static_cast<double>(size_bytes);
+  const auto in_gib = [](double amount) { return std::ceil(amount / kGiB * 10) / 10; };
+  return fmt::format(
+      "At these limits, each controller needs about {:.1f} GiB of memory besides its base memory, "
+      "and {:.1f} GiB of disk. A backup takes {:.1f} GiB.",
+      in_gib(std::max(2.5 * bytes, bytes + kMemoryPerEntry * count)),
+      in_gib(8 * (bytes + kDiskPerEntry * count)), in_gib(bytes + kDiskPerEntry * count));
+}
+
 ExitCode RunEntryLimit(const CommandContext& context, const EntryLimitArgs& args) {
   const bool has_scope =
       args.is_of_store || args.is_of_each_namespace || args.name_space.has_value();
@@ -121,6 +137,9 @@ ExitCode RunEntryLimit(const CommandContext& context, const EntryLimitArgs& args
   const Result<v1::AlterEntryLimitsResponse> answer = context.client->AlterEntryLimits(request);
   if (!answer.ok()) {
     return context.Fail(answer.error());
+  }
+  if (!context.json()) {
+    context.err << LimitCostText(answer->max_entry_count(), answer->max_size_bytes()) << "\n";
   }
   return FinishWrite(context, answer,
                      Format("{}: the limits {} {} entries and {} bytes",

@@ -9,6 +9,7 @@
 #include "client/cli/agreement.h"
 #include "client/cli/cli.h"
 #include "client/cli/commands/quorum_change.h"
+#include "client/cli/commands/quorum_report.h"
 #include "client/cli/node_call.h"
 #include "client/common/text/address_text.h"
 
@@ -184,6 +185,28 @@ std::optional<CallError> TellCluster(const CommandContext& context,
   return joined.error();
 }
 
+// Describes how far the new controller has come. `replica` is the leader's view of it, or null.
+std::string ProgressText(const CommandContext& context, const Newcomer& newcomer,
+                         const v1::DescribeQuorumResponse& quorum,
+                         const v1::ReplicaStatus* replica) {
+  const int32_t node_id = newcomer.state.self().node_id();
+  const auto own = AskAtOnce(context, {newcomer.endpoint}).front().answer;
+  if (own.has_value() && own->snapshot_copy().total_bytes() > 0) {
+    constexpr int64_t kMiB = 1 << 20;
+    constexpr int64_t kStepPercent = 5;  // limits the number of lines
+    const v1::SnapshotCopyProgress& copy = own->snapshot_copy();
+    const int64_t percent = 100 * copy.copied_bytes() / copy.total_bytes();
+    return Format("node {} has copied {}% of the leader's snapshot of {} MiB", node_id,
+                  percent - percent % kStepPercent, (copy.total_bytes() + kMiB - 1) / kMiB);
+  }
+  if (replica != nullptr && replica->loading()) {
+    return Format("node {} is loading the metadata", node_id);
+  }
+  return Format("node {} has replicated {} of {} log records", node_id,
+                replica == nullptr ? 0 : std::max<int64_t>(0, replica->log_end_offset()),
+                quorum.log_end_offset());
+}
+
 // Waits until the leader reports the replica as caught up. `replicas` selects the observers or the
 // voters.
 template <typename Replicas>
@@ -201,12 +224,10 @@ std::optional<CallError> AwaitCaughtUp(const CommandContext& context, const Newc
         replica = FindDisk(quorum->voters(), newcomer.directory_id());
       }
       const int64_t age = replica == nullptr ? -1 : replica->last_caught_up_age_ms();
-      if (age >= 0 && age < kCaughtUpLately.count()) {
+      if (age >= 0 && age < kCaughtUpLately.count() && !replica->loading()) {
         return std::nullopt;
       }
-      text = Format("node {} has replicated {} of {} log records", newcomer.state.self().node_id(),
-                    replica == nullptr ? 0 : std::max<int64_t>(0, replica->log_end_offset()),
-                    quorum->log_end_offset());
+      text = ProgressText(context, newcomer, *quorum, replica);
     }
     if (SteadyClock::now() + kLookPause >= deadline) {
       return LocalError(
