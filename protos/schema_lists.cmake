@@ -3,7 +3,10 @@
 
 # Not answered by ClientRequests, and not called by ControllerClient: each has a class of its own.
 set(apart "^(Cluster|Diagnosis|MetadataStream|Overview|Pipeline|Raft)Service$")
+# ControllerClient defines these calls by hand, or does not offer them.
+set(special "^(AwaitApplied|DownloadBackup|HoldSession|ListEntries)$")
 set(methods "")
+set(plain_calls "")
 set(includes "")
 foreach(proto ${KVORUM_SERVICE_PROTOS})
   if(NOT proto MATCHES "^kvorum/v1/")
@@ -16,7 +19,11 @@ foreach(proto ${KVORUM_SERVICE_PROTOS})
     elseif(service MATCHES "${apart}")
       continue()
     elseif(line MATCHES "rpc +([A-Za-z0-9]+) *\\(([A-Za-z0-9]+)Request\\)")
-      string(APPEND methods " \\\n  X(${service}, ${CMAKE_MATCH_1}, ${CMAKE_MATCH_2})")
+      set(row " \\\n  X(${service}, ${CMAKE_MATCH_1}, ${CMAKE_MATCH_2})")
+      string(APPEND methods "${row}")
+      if(NOT CMAKE_MATCH_2 MATCHES "${special}")
+        string(APPEND plain_calls "${row}")
+      endif()
       string(REPLACE ".proto" ".pb.h" header ${proto})
       list(APPEND includes "#include \"${header}\"")
     else()
@@ -41,6 +48,9 @@ file(CONFIGURE OUTPUT kvorum/v1/schema_lists.h @ONLY CONTENT [[
 
 // X(service, method, its request's name without "Request")
 #define KVORUM_CLIENT_METHODS(X)@methods@
+
+// The methods that ControllerClient passes on without code of their own.
+#define KVORUM_PLAIN_CALLS(X)@plain_calls@
 
 // The requests that a transaction may hold.
 #define KVORUM_OPERATIONS v1::@operations@

@@ -5,6 +5,7 @@ Usage: schema_test.py WORK_DIR     WORK_DIR keeps buf
 Needs npm, and its registry the first time; else it is skipped (77).
 """
 import filecmp
+import re
 import shutil
 import subprocess
 import sys
@@ -80,6 +81,16 @@ class SchemaTest(unittest.TestCase):
             entry.write_bytes(entry.read_bytes().replace(b"keys_only", b"onlyKeys"))
             self.assertIn("onlyKeys", complaints(copy, "lint"))
             self.assertIn("onlyKeys", breaks(copy, RELEASES[0]))
+
+    def test_every_method_for_clients_has_a_retry_rule(self) -> None:
+        for path in set(PROTOS.glob("kvorum/v1/*.proto")) - {PROTOS / "kvorum/v1/raft.proto"}:
+            text = path.read_text(encoding="utf-8")
+            for request, options in re.findall(r"rpc \w+\((\w+)\)\s+returns \(\w+\) {(.*?)\n  }", text, re.DOTALL):
+                self.assertIn("option (retry_rule)", options, request)
+                if "RETRY_RULE_REQUEST_ID" in options:
+                    message, = (each for each in self.files[f"kvorum/v1/{path.name}"].message_type
+                                if each.name == request)
+                    self.assertIn(".kvorum.v1.WriteOptions", [field.type_name for field in message.field], request)
 
     def test_every_file_names_its_packages(self) -> None:
         for name, file in self.files.items():

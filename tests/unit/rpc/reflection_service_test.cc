@@ -4,6 +4,8 @@
 #include <google/protobuf/descriptor.pb.h>
 #include <gtest/gtest.h>
 
+#include "kvorum/v1/access.pb.h"
+#include "kvorum/v1/retry.pb.h"
 #include "kvorum/v1/topic.pb.h"
 
 namespace kvorum::rpc {
@@ -48,10 +50,11 @@ TEST_F(ReflectionServiceTest, ListsTheServices) {
 TEST_F(ReflectionServiceTest, FindsTheOptionThatSaysWhatAMethodNeeds) {
   request_.set_all_extension_numbers_of_type("google.protobuf.MethodOptions");
   const auto numbers = service_.Answer(request_).all_extension_numbers_response();
-  ASSERT_EQ(numbers.extension_number_size(), 1);
+  ASSERT_THAT(numbers.extension_number(),
+              ::testing::UnorderedElementsAre(v1::kAccessFieldNumber, v1::kRetryRuleFieldNumber));
   auto& extension = *request_.mutable_file_containing_extension();
   extension.set_containing_type(numbers.base_type_name());
-  extension.set_extension_number(numbers.extension_number(0));
+  extension.set_extension_number(v1::kAccessFieldNumber);
   EXPECT_THAT(FileNames(service_.Answer(request_)), Contains("kvorum/v1/access.proto"));
   extension.set_containing_type("kvorum.v1.Nothing");
   EXPECT_TRUE(service_.Answer(request_).has_error_response());
