@@ -20,7 +20,7 @@ JsonObject SessionJson(const MetadataImage& image, const v1::SessionRecord& sess
       .String("description", session.description())
       .String("principal", session.principal())
       .Number("ttlMs", session.ttl_ms())
-      .Number("entryCount", std::ssize(image.entries().OfSession(session.session_id())))
+      .Number("entryCount", image.entries().UsageOfSession(session.session_id()).count)
       .String("awaitedLock", session.awaited_key());
 }
 

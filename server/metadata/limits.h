@@ -29,7 +29,10 @@ struct MetadataLimits {
   int64_t reserved_locks_per_namespace = 1'000;
   int64_t reserved_lock_bytes_per_namespace = int64_t{256} << 10;
   size_t max_owned_entries_per_broker = 1'000;  // they go in one commit with its session
-  size_t max_entries_per_session = 1'000;       // likewise
+  // The commit that ends a session deletes its entries, so these two follow from kMaxRecordsPerBatch
+  // and kMaxBatchBytes.
+  size_t max_entries_per_session = 9'999;
+  int64_t max_name_bytes_per_session = 3'900'000;  // of namespaces and keys
   size_t max_sessions = 100'000;
   size_t max_sessions_per_principal = 10'000;  // where it is known who asks
   size_t max_ephemeral_nodes = 5'000;

@@ -170,6 +170,7 @@ v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLi
   status.set_lacks_kafka_history(image.kafka().is_enabled() &&
                                  image.features().metadata_level() < kKafkaHistoryLevel);
   AddFillingNamespaces(image, status);
+  AddFillingSessions(image, status);
   status.set_kafka_listener_held(image.kafka().IsHeld(generation));
   status.set_awaits_resume(status.kafka_listener_held() ||
                            (status.unfencing_disabled() && WasRestored(image.provenance())));

@@ -8,4 +8,7 @@ namespace kvorum {
 // Adds the namespaces that are close to a limit, and the store if it is.
 void AddFillingNamespaces(const MetadataImage& image, v1::DataPlaneStatus& status);
 
+// Adds the client sessions that are close to a limit on their entries.
+void AddFillingSessions(const MetadataImage& image, v1::DataPlaneStatus& status);
+
 }  // namespace kvorum

@@ -114,6 +114,17 @@ class HealthTest(unittest.TestCase):
         self.assertIn("Namespace app has used 80%", self.ctl("status"))
         self.assertEqual(self.cluster.metrics(1)['kvorum_namespace_used{entry_namespace="app",unit="count"}'], 4)
 
+    def test_a_filling_session_is_named(self):
+        self.start()
+        with kvorum.Client(self.cluster.endpoints) as client, kvorum.Session(client, ttl=120) as session:
+            for batch in range(8):
+                self.expect("healthy", 1, "healthy", [])
+                puts = [{"put_entry": {"key": f"{batch}/{i}", "session_id": session.id}} for i in range(1000)]
+                client.commit(kvorum.v1.CommitRequest(operations=puts))
+            self.expect("healthy", 1, "degraded", ["store_filling"])
+            self.assertIn(f"Session {session.id} has used 80%", self.ctl("status"))
+        self.expect("healthy", 1, "healthy", [])
+
     def test_a_full_disk_and_a_stopped_voter_stop_writes(self):
         disk = self.work / "disk"
         disk.mkdir()

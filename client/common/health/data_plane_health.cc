@@ -93,6 +93,15 @@ void AddStoreProblems(const v1::DataPlaneStatus& status, v1::HealthReport& repor
                            subject, filling.percent()),
                "Delete entries, or raise the limit with `kvorumctl entry limit`.", report);
   }
+  for (const v1::DataPlaneStatus::FillingSession& filling : status.filling_sessions()) {
+    AddProblem(Kind::kStoreFilling, Severity::kWarning,
+               fmt::format("Session {} has used {}% of its limit. At the limit, it cannot create "
+                           "ephemeral entries or take locks.",
+                           filling.session_id(), filling.percent()),
+               "Find its owner with `kvorumctl session list`, and spread the entries over more "
+               "clients.",
+               report);
+  }
 }
 
 void AddBrokerProblems(const v1::DataPlaneStatus& status, v1::HealthReport& report) {

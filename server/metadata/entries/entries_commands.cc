@@ -104,10 +104,16 @@ absl::StatusOr<std::string> SessionWithRoom(const CommandContext& context,
   if (current != nullptr && current->session_id() == id) {
     return id;
   }
-  const size_t count = context.image.entries().OfSession(id).size() + 1;
+  const EntryUsage used = context.image.entries().UsageOfSession(id);
+  const size_t count = static_cast<size_t>(used.count) + 1;
   if (count > context.limits.max_entries_per_session) {
     return LimitExceeded(fmt::format("the entries of session {}", id), static_cast<int64_t>(count),
                          static_cast<int64_t>(context.limits.max_entries_per_session));
+  }
+  const int64_t bytes = used.bytes + std::ssize(request.namespace_()) + std::ssize(request.key());
+  if (bytes > context.limits.max_name_bytes_per_session) {
+    return LimitExceeded(fmt::format("the bytes in the keys and namespaces of session {}", id),
+                         bytes, context.limits.max_name_bytes_per_session);
   }
   return id;
 }

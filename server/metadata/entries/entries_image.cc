@@ -30,6 +30,10 @@ void CountEntry(const StoredEntry& record, int64_t sign, EntriesImage& image) {
   if (record.lock_number() != 0) {
     AddUsage(image.lock_usage, record.namespace_(), change);
   }
+  if (!record.session_id().empty()) {
+    const int64_t name_bytes = std::ssize(record.namespace_()) + std::ssize(record.key());
+    AddUsage(image.session_usage, record.session_id(), {sign, sign * name_bytes});
+  }
   image.total = {image.total.count + change.count, image.total.bytes + change.bytes};
   image.large_count += record.value().size() > kMaxSmallValueBytes ? sign : 0;
 }

@@ -65,6 +65,8 @@ struct EntriesImage {
   PersistentMap<SessionEntryKey, Record> by_session;
   PersistentMap<std::string, EntryUsage> usage;  // of namespaces that have entries
   PersistentMap<std::string, EntryUsage> lock_usage;  // the part of `usage` that is locks
+  // By session id. Its bytes are those of the namespaces and keys, without the values.
+  PersistentMap<std::string, EntryUsage> session_usage;
   PersistentMap<ExpiringEntryKey, Record> expiring;
   EntryUsage total;
   int64_t large_count = 0;  // of the values above kMaxSmallValueBytes
@@ -78,6 +80,11 @@ struct EntriesImage {
 
   // Those that live with a client's session, by namespace and key. O(result + log).
   std::vector<const StoredEntry*> OfSession(std::string_view session_id) const;
+
+  EntryUsage UsageOfSession(std::string_view session_id) const {
+    const EntryUsage* found = session_usage.Find(session_id);
+    return found == nullptr ? EntryUsage() : *found;
+  }
 
   // True if an entry has a namespace or an owner.
   bool HasMoreThanPlain() const {

@@ -51,7 +51,7 @@ v1::SessionInfo DescribeSession(const MetadataImage& image, const v1::SessionRec
   info.set_description(session.description());
   info.set_principal(session.principal());
   info.set_entry_count(
-      static_cast<int32_t>(image.entries().OfSession(session.session_id()).size()));
+      static_cast<int32_t>(image.entries().UsageOfSession(session.session_id()).count));
   info.set_is_waiting(IsWaiting(session));
   return info;
 }

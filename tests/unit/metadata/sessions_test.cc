@@ -5,6 +5,7 @@
 
 #include "client/content_digest.h"
 #include "server/metadata/image_writer.h"
+#include "server/metadata/record_codec.h"
 #include "server/metadata/restored_image.h"
 #include "server/metadata/sessions/locks.h"
 #include "tests/unit/metadata/metadata_world.h"
@@ -125,6 +126,25 @@ TEST_F(SessionsTest, KeepsItsLimits) {
   EXPECT_TRUE(Put(session, "a").ok());
   EXPECT_TRUE(Put(session, "a").ok());
   EXPECT_THAT(Ask(session, "b"), HasReason(ErrorReason::LIMIT_EXCEEDED));
+}
+
+TEST_F(SessionsTest, OneCommitEndsAFullSession) {
+  for (const auto& [key_size, capacity] : {std::pair(390, 9'999), std::pair(512, 7'617)}) {
+    const std::string session = Open();
+    const auto put = [&, size = key_size](int number) {
+      std::string key = std::to_string(number);
+      key.resize(static_cast<size_t>(size), '.');
+      return Put(session, key);
+    };
+    for (int i = 0; i < capacity; ++i) {
+      ASSERT_TRUE(put(i).ok()) << i;
+    }
+    EXPECT_THAT(put(capacity), HasReason(ErrorReason::LIMIT_EXCEEDED));
+    const auto& image = world_.image();
+    EXPECT_TRUE(CheckFitsOneBatch(EndSession(image, *image.sessions().Find(session))).ok());
+    EXPECT_TRUE(Close(session));
+    EXPECT_TRUE(world_.image().entries().session_usage.empty());
+  }
 }
 
 TEST_F(SessionsTest, OnlyItsHolderChangesALock) {
