@@ -1132,7 +1132,7 @@ var File_kvorum_v1_acl_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_acl_proto_rawDesc = "" +
 	"\n" +
-	"\x13kvorum/v1/acl.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\"F\n" +
+	"\x13kvorum/v1/acl.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\x1a\x15kvorum/v1/retry.proto\"F\n" +
 	"\x03Acl\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12/\n" +
 	"\abinding\x18\x02 \x01(\v2\x15.kvorum.v1.AclBindingR\abinding\"\x8a\x03\n" +
@@ -1220,18 +1220,18 @@ const file_kvorum_v1_acl_proto_rawDesc = "" +
 	"\x04page\x18\x03 \x01(\v2\x17.kvorum.v1.PageResponseR\x04page\x1aV\n" +
 	"\x05Block\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12/\n" +
-	"\x14is_denied_on_brokers\x18\x02 \x01(\bR\x11isDeniedOnBrokers2\xae\x04\n" +
+	"\x14is_denied_on_brokers\x18\x02 \x01(\bR\x11isDeniedOnBrokers2\xc6\x04\n" +
 	"\n" +
-	"AclService\x12S\n" +
+	"AclService\x12W\n" +
 	"\n" +
-	"CreateAcls\x12\x1c.kvorum.v1.CreateAclsRequest\x1a\x1d.kvorum.v1.CreateAclsResponse\"\b\xda\xe2\x18\x04\b\x02\x10\a\x12S\n" +
+	"CreateAcls\x12\x1c.kvorum.v1.CreateAclsRequest\x1a\x1d.kvorum.v1.CreateAclsResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x02\x12W\n" +
 	"\n" +
-	"DeleteAcls\x12\x1c.kvorum.v1.DeleteAclsRequest\x1a\x1d.kvorum.v1.DeleteAclsResponse\"\b\xda\xe2\x18\x04\b\x02\x10\a\x12Y\n" +
-	"\fDescribeAcls\x12\x1e.kvorum.v1.DescribeAclsRequest\x1a\x1f.kvorum.v1.DescribeAclsResponse\"\b\xda\xe2\x18\x04\b\x02\x10\b\x12_\n" +
-	"\x0eBlockPrincipal\x12 .kvorum.v1.BlockPrincipalRequest\x1a!.kvorum.v1.BlockPrincipalResponse\"\b\xda\xe2\x18\x04\b\x02\x10\a\x12e\n" +
-	"\x10UnblockPrincipal\x12\".kvorum.v1.UnblockPrincipalRequest\x1a#.kvorum.v1.UnblockPrincipalResponse\"\b\xda\xe2\x18\x04\b\x02\x10\a\x12S\n" +
+	"DeleteAcls\x12\x1c.kvorum.v1.DeleteAclsRequest\x1a\x1d.kvorum.v1.DeleteAclsResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x03\x12]\n" +
+	"\fDescribeAcls\x12\x1e.kvorum.v1.DescribeAclsRequest\x1a\x1f.kvorum.v1.DescribeAclsResponse\"\f\xda\xe2\x18\x04\b\x02\x10\b\xe0\xe2\x18\x01\x12c\n" +
+	"\x0eBlockPrincipal\x12 .kvorum.v1.BlockPrincipalRequest\x1a!.kvorum.v1.BlockPrincipalResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x02\x12i\n" +
+	"\x10UnblockPrincipal\x12\".kvorum.v1.UnblockPrincipalRequest\x1a#.kvorum.v1.UnblockPrincipalResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x03\x12W\n" +
 	"\n" +
-	"ListBlocks\x12\x1c.kvorum.v1.ListBlocksRequest\x1a\x1d.kvorum.v1.ListBlocksResponse\"\b\xda\xe2\x18\x04\b\x02\x10\bB:\n" +
+	"ListBlocks\x12\x1c.kvorum.v1.ListBlocksRequest\x1a\x1d.kvorum.v1.ListBlocksResponse\"\f\xda\xe2\x18\x04\b\x02\x10\b\xe0\xe2\x18\x01B:\n" +
 	"\tkvorum.v1B\rAclOuterClassZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
 var (
@@ -1340,6 +1340,7 @@ func file_kvorum_v1_acl_proto_init() {
 	file_kvorum_v1_access_proto_init()
 	file_kvorum_v1_common_proto_init()
 	file_kvorum_v1_record_proto_init()
+	file_kvorum_v1_retry_proto_init()
 	file_kvorum_v1_acl_proto_msgTypes[1].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

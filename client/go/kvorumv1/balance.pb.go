@@ -1732,7 +1732,7 @@ var File_kvorum_v1_balance_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_balance_proto_rawDesc = "" +
 	"\n" +
-	"\x17kvorum/v1/balance.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\"\x89\a\n" +
+	"\x17kvorum/v1/balance.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\x1a\x15kvorum/v1/retry.proto\"\x89\a\n" +
 	"\rBalanceChange\x12O\n" +
 	"\x0eremove_brokers\x18\x01 \x01(\v2&.kvorum.v1.BalanceChange.RemoveBrokersH\x00R\rremoveBrokers\x12I\n" +
 	"\fset_replicas\x18\x02 \x01(\v2$.kvorum.v1.BalanceChange.SetReplicasH\x00R\vsetReplicas\x128\n" +
@@ -1877,12 +1877,13 @@ const file_kvorum_v1_balance_proto_rawDesc = "" +
 	"\x0fpartition_index\x18\x02 \x01(\x05R\x0epartitionIndex\x12\x16\n" +
 	"\x06offset\x18\x03 \x01(\x03R\x06offset\"H\n" +
 	"\x13ReportSizesResponse\x121\n" +
-	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header2\xf7\x02\n" +
-	"\x0eBalanceService\x12Y\n" +
-	"\fAlterBalance\x12\x1e.kvorum.v1.AlterBalanceRequest\x1a\x1f.kvorum.v1.AlterBalanceResponse\"\b\xda\xe2\x18\x04\b\x02\x10\a\x12b\n" +
-	"\x0fDescribeBalance\x12!.kvorum.v1.DescribeBalanceRequest\x1a\".kvorum.v1.DescribeBalanceResponse\"\b\xda\xe2\x18\x04\b\x02\x10\b\x12P\n" +
-	"\tCheckStop\x12\x1b.kvorum.v1.CheckStopRequest\x1a\x1c.kvorum.v1.CheckStopResponse\"\b\xda\xe2\x18\x04\b\x02\x10\b\x12T\n" +
-	"\vReportSizes\x12\x1d.kvorum.v1.ReportSizesRequest\x1a\x1e.kvorum.v1.ReportSizesResponse\"\x06\xda\xe2\x18\x02\b\x04B4\n" +
+	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header2\x87\x03\n" +
+	"\x0eBalanceService\x12]\n" +
+	"\fAlterBalance\x12\x1e.kvorum.v1.AlterBalanceRequest\x1a\x1f.kvorum.v1.AlterBalanceResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x03\x12f\n" +
+	"\x0fDescribeBalance\x12!.kvorum.v1.DescribeBalanceRequest\x1a\".kvorum.v1.DescribeBalanceResponse\"\f\xda\xe2\x18\x04\b\x02\x10\b\xe0\xe2\x18\x01\x12T\n" +
+	"\tCheckStop\x12\x1b.kvorum.v1.CheckStopRequest\x1a\x1c.kvorum.v1.CheckStopResponse\"\f\xda\xe2\x18\x04\b\x02\x10\b\xe0\xe2\x18\x01\x12X\n" +
+	"\vReportSizes\x12\x1d.kvorum.v1.ReportSizesRequest\x1a\x1e.kvorum.v1.ReportSizesResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x04\xe0\xe2\x18\x02B4\n" +
 	"\tkvorum.v1B\aBalanceZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
 var (
@@ -1985,6 +1986,7 @@ func file_kvorum_v1_balance_proto_init() {
 	file_kvorum_v1_access_proto_init()
 	file_kvorum_v1_common_proto_init()
 	file_kvorum_v1_record_proto_init()
+	file_kvorum_v1_retry_proto_init()
 	file_kvorum_v1_balance_proto_msgTypes[0].OneofWrappers = []any{
 		(*BalanceChange_RemoveBrokers_)(nil),
 		(*BalanceChange_SetReplicas_)(nil),

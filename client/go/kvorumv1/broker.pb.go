@@ -2216,7 +2216,7 @@ var File_kvorum_v1_broker_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_broker_proto_rawDesc = "" +
 	"\n" +
-	"\x16kvorum/v1/broker.proto\x12\tkvorum.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\"\x88\x04\n" +
+	"\x16kvorum/v1/broker.proto\x12\tkvorum.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\x1a\x15kvorum/v1/retry.proto\"\x88\x04\n" +
 	"\x15RegisterBrokerRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x1b\n" +
@@ -2415,18 +2415,23 @@ const file_kvorum_v1_broker_proto_rawDesc = "" +
 	"\x13ListBrokersResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12/\n" +
 	"\abrokers\x18\x02 \x03(\v2\x15.kvorum.v1.BrokerInfoR\abrokers\x12+\n" +
-	"\x04page\x18\x03 \x01(\v2\x17.kvorum.v1.PageResponseR\x04page2\xab\a\n" +
-	"\rBrokerService\x12]\n" +
-	"\x0eRegisterBroker\x12 .kvorum.v1.RegisterBrokerRequest\x1a!.kvorum.v1.RegisterBrokerResponse\"\x06\xda\xe2\x18\x02\b\x04\x12N\n" +
-	"\tHeartbeat\x12\x1b.kvorum.v1.HeartbeatRequest\x1a\x1c.kvorum.v1.HeartbeatResponse\"\x06\xda\xe2\x18\x02\b\x04\x12l\n" +
-	"\x13AcknowledgeMetadata\x12%.kvorum.v1.AcknowledgeMetadataRequest\x1a&.kvorum.v1.AcknowledgeMetadataResponse\"\x06\xda\xe2\x18\x02\b\x04\x12T\n" +
-	"\vHoldSession\x12\x1d.kvorum.v1.HoldSessionRequest\x1a\x1e.kvorum.v1.HoldSessionResponse\"\x06\xda\xe2\x18\x02\b\x04\x12`\n" +
-	"\x0fClaimPartitions\x12!.kvorum.v1.ClaimPartitionsRequest\x1a\".kvorum.v1.ClaimPartitionsResponse\"\x06\xda\xe2\x18\x02\b\x04\x12e\n" +
-	"\x10UnregisterBroker\x12\".kvorum.v1.UnregisterBrokerRequest\x1a#.kvorum.v1.UnregisterBrokerResponse\"\b\xda\xe2\x18\x04\b\x02\x10\a\x12V\n" +
-	"\vDrainBroker\x12\x1d.kvorum.v1.DrainBrokerRequest\x1a\x1e.kvorum.v1.DrainBrokerResponse\"\b\xda\xe2\x18\x04\b\x02\x10\a\x12\\\n" +
-	"\rUndrainBroker\x12\x1f.kvorum.v1.UndrainBrokerRequest\x1a .kvorum.v1.UndrainBrokerResponse\"\b\xda\xe2\x18\x04\b\x02\x10\a\x12P\n" +
-	"\tGetBroker\x12\x1b.kvorum.v1.GetBrokerRequest\x1a\x1c.kvorum.v1.GetBrokerResponse\"\b\xda\xe2\x18\x04\b\x02\x10\b\x12V\n" +
-	"\vListBrokers\x12\x1d.kvorum.v1.ListBrokersRequest\x1a\x1e.kvorum.v1.ListBrokersResponse\"\b\xda\xe2\x18\x04\b\x02\x10\bB3\n" +
+	"\x04page\x18\x03 \x01(\v2\x17.kvorum.v1.PageResponseR\x04page2\xd3\a\n" +
+	"\rBrokerService\x12a\n" +
+	"\x0eRegisterBroker\x12 .kvorum.v1.RegisterBrokerRequest\x1a!.kvorum.v1.RegisterBrokerResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x04\xe0\xe2\x18\x02\x12R\n" +
+	"\tHeartbeat\x12\x1b.kvorum.v1.HeartbeatRequest\x1a\x1c.kvorum.v1.HeartbeatResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x04\xe0\xe2\x18\x02\x12p\n" +
+	"\x13AcknowledgeMetadata\x12%.kvorum.v1.AcknowledgeMetadataRequest\x1a&.kvorum.v1.AcknowledgeMetadataResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x04\xe0\xe2\x18\x02\x12X\n" +
+	"\vHoldSession\x12\x1d.kvorum.v1.HoldSessionRequest\x1a\x1e.kvorum.v1.HoldSessionResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x04\xe0\xe2\x18\x01\x12d\n" +
+	"\x0fClaimPartitions\x12!.kvorum.v1.ClaimPartitionsRequest\x1a\".kvorum.v1.ClaimPartitionsResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x04\xe0\xe2\x18\x02\x12i\n" +
+	"\x10UnregisterBroker\x12\".kvorum.v1.UnregisterBrokerRequest\x1a#.kvorum.v1.UnregisterBrokerResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x03\x12Z\n" +
+	"\vDrainBroker\x12\x1d.kvorum.v1.DrainBrokerRequest\x1a\x1e.kvorum.v1.DrainBrokerResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x02\x12`\n" +
+	"\rUndrainBroker\x12\x1f.kvorum.v1.UndrainBrokerRequest\x1a .kvorum.v1.UndrainBrokerResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x02\x12T\n" +
+	"\tGetBroker\x12\x1b.kvorum.v1.GetBrokerRequest\x1a\x1c.kvorum.v1.GetBrokerResponse\"\f\xda\xe2\x18\x04\b\x02\x10\b\xe0\xe2\x18\x01\x12Z\n" +
+	"\vListBrokers\x12\x1d.kvorum.v1.ListBrokersRequest\x1a\x1e.kvorum.v1.ListBrokersResponse\"\f\xda\xe2\x18\x04\b\x02\x10\b\xe0\xe2\x18\x01B3\n" +
 	"\tkvorum.v1B\x06BrokerZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
 var (
@@ -2553,6 +2558,7 @@ func file_kvorum_v1_broker_proto_init() {
 	file_kvorum_v1_access_proto_init()
 	file_kvorum_v1_common_proto_init()
 	file_kvorum_v1_record_proto_init()
+	file_kvorum_v1_retry_proto_init()
 	file_kvorum_v1_broker_proto_msgTypes[9].OneofWrappers = []any{}
 	file_kvorum_v1_broker_proto_msgTypes[13].OneofWrappers = []any{}
 	type x struct{}

@@ -975,7 +975,7 @@ var File_kvorum_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_cluster_proto_rawDesc = "" +
 	"\n" +
-	"\x17kvorum/v1/cluster.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/backup.proto\x1a\x16kvorum/v1/common.proto\x1a\x14kvorum/v1/move.proto\"\xbe\x01\n" +
+	"\x17kvorum/v1/cluster.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/backup.proto\x1a\x16kvorum/v1/common.proto\x1a\x14kvorum/v1/move.proto\x1a\x15kvorum/v1/retry.proto\"\xbe\x01\n" +
 	"\fClusterVoter\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x05R\x06nodeId\x12!\n" +
 	"\fdirectory_id\x18\x02 \x01(\tR\vdirectoryId\x12D\n" +
@@ -1059,16 +1059,22 @@ const file_kvorum_v1_cluster_proto_rawDesc = "" +
 	"\x17BIRTH_STATE_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12BIRTH_STATE_UNBORN\x10\x01\x12\x14\n" +
 	"\x10BIRTH_STATE_BORN\x10\x02\x12\x19\n" +
-	"\x15BIRTH_STATE_FORGOTTEN\x10\x032\xc6\x04\n" +
-	"\x0eClusterService\x12W\n" +
-	"\fDescribeNode\x12\x1e.kvorum.v1.DescribeNodeRequest\x1a\x1f.kvorum.v1.DescribeNodeResponse\"\x06\xda\xe2\x18\x02\b\x01\x12[\n" +
-	"\x0fCheckInitialize\x12\x1c.kvorum.v1.InitializeRequest\x1a\".kvorum.v1.CheckInitializeResponse\"\x06\xda\xe2\x18\x02\b\x06\x12Q\n" +
+	"\x15BIRTH_STATE_FORGOTTEN\x10\x032\xde\x04\n" +
+	"\x0eClusterService\x12[\n" +
+	"\fDescribeNode\x12\x1e.kvorum.v1.DescribeNodeRequest\x1a\x1f.kvorum.v1.DescribeNodeResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x01\xe0\xe2\x18\x01\x12_\n" +
+	"\x0fCheckInitialize\x12\x1c.kvorum.v1.InitializeRequest\x1a\".kvorum.v1.CheckInitializeResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x06\xe0\xe2\x18\x01\x12U\n" +
 	"\n" +
-	"Initialize\x12\x1c.kvorum.v1.InitializeRequest\x1a\x1d.kvorum.v1.InitializeResponse\"\x06\xda\xe2\x18\x02\b\x06\x12M\n" +
-	"\aRestore\x12\x19.kvorum.v1.RestoreRequest\x1a\x1d.kvorum.v1.InitializeResponse\"\x06\xda\xe2\x18\x02\b\x06(\x01\x12?\n" +
-	"\x04Join\x12\x16.kvorum.v1.JoinRequest\x1a\x17.kvorum.v1.JoinResponse\"\x06\xda\xe2\x18\x02\b\x06\x12B\n" +
-	"\x05Birth\x12\x17.kvorum.v1.BirthRequest\x1a\x18.kvorum.v1.BirthResponse\"\x06\xda\xe2\x18\x02\b\x05\x12W\n" +
-	"\fDescribeMove\x12\x1e.kvorum.v1.DescribeMoveRequest\x1a\x1f.kvorum.v1.DescribeMoveResponse\"\x06\xda\xe2\x18\x02\b\x05B4\n" +
+	"Initialize\x12\x1c.kvorum.v1.InitializeRequest\x1a\x1d.kvorum.v1.InitializeResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x06\xe0\xe2\x18\x04\x12M\n" +
+	"\aRestore\x12\x19.kvorum.v1.RestoreRequest\x1a\x1d.kvorum.v1.InitializeResponse\"\x06\xda\xe2\x18\x02\b\x06(\x01\x12C\n" +
+	"\x04Join\x12\x16.kvorum.v1.JoinRequest\x1a\x17.kvorum.v1.JoinResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x06\xe0\xe2\x18\x04\x12F\n" +
+	"\x05Birth\x12\x17.kvorum.v1.BirthRequest\x1a\x18.kvorum.v1.BirthResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x05\xe0\xe2\x18\x04\x12[\n" +
+	"\fDescribeMove\x12\x1e.kvorum.v1.DescribeMoveRequest\x1a\x1f.kvorum.v1.DescribeMoveResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x05\xe0\xe2\x18\x01B4\n" +
 	"\tkvorum.v1B\aClusterZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
 var (
@@ -1153,6 +1159,7 @@ func file_kvorum_v1_cluster_proto_init() {
 	file_kvorum_v1_backup_proto_init()
 	file_kvorum_v1_common_proto_init()
 	file_kvorum_v1_move_proto_init()
+	file_kvorum_v1_retry_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

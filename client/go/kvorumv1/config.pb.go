@@ -975,7 +975,7 @@ var File_kvorum_v1_config_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_config_proto_rawDesc = "" +
 	"\n" +
-	"\x16kvorum/v1/config.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\"W\n" +
+	"\x16kvorum/v1/config.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\x1a\x15kvorum/v1/retry.proto\"W\n" +
 	"\x0eConfigResource\x121\n" +
 	"\x04type\x18\x01 \x01(\x0e2\x1d.kvorum.v1.ConfigResourceTypeR\x04type\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"\x91\x04\n" +
@@ -1058,11 +1058,11 @@ const file_kvorum_v1_config_proto_rawDesc = "" +
 	"\x10CONFIG_TYPE_LONG\x10\x03\x12\x16\n" +
 	"\x12CONFIG_TYPE_DOUBLE\x10\x04\x12\x16\n" +
 	"\x12CONFIG_TYPE_STRING\x10\x05\x12\x14\n" +
-	"\x10CONFIG_TYPE_LIST\x10\x062\xce\x01\n" +
-	"\rConfigService\x12Y\n" +
-	"\fAlterConfigs\x12\x1e.kvorum.v1.AlterConfigsRequest\x1a\x1f.kvorum.v1.AlterConfigsResponse\"\b\xda\xe2\x18\x04\b\x03\x10\v\x12b\n" +
-	"\x0fDescribeConfigs\x12!.kvorum.v1.DescribeConfigsRequest\x1a\".kvorum.v1.DescribeConfigsResponse\"\b\xda\xe2\x18\x04\b\x03\x10\n" +
-	"B3\n" +
+	"\x10CONFIG_TYPE_LIST\x10\x062\xd6\x01\n" +
+	"\rConfigService\x12]\n" +
+	"\fAlterConfigs\x12\x1e.kvorum.v1.AlterConfigsRequest\x1a\x1f.kvorum.v1.AlterConfigsResponse\"\f\xda\xe2\x18\x04\b\x03\x10\v\xe0\xe2\x18\x03\x12f\n" +
+	"\x0fDescribeConfigs\x12!.kvorum.v1.DescribeConfigsRequest\x1a\".kvorum.v1.DescribeConfigsResponse\"\f\xda\xe2\x18\x04\b\x03\x10\n" +
+	"\xe0\xe2\x18\x01B3\n" +
 	"\tkvorum.v1B\x06ConfigZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
 var (
@@ -1147,6 +1147,7 @@ func file_kvorum_v1_config_proto_init() {
 	file_kvorum_v1_access_proto_init()
 	file_kvorum_v1_common_proto_init()
 	file_kvorum_v1_record_proto_init()
+	file_kvorum_v1_retry_proto_init()
 	file_kvorum_v1_config_proto_msgTypes[5].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -582,7 +582,7 @@ var File_kvorum_v1_credential_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_credential_proto_rawDesc = "" +
 	"\n" +
-	"\x1akvorum/v1/credential.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\"\xeb\x04\n" +
+	"\x1akvorum/v1/credential.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\x1a\x15kvorum/v1/retry.proto\"\xeb\x04\n" +
 	" AlterUserScramCredentialsRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12R\n" +
@@ -631,10 +631,10 @@ const file_kvorum_v1_credential_proto_rawDesc = "" +
 	"\x06Result\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12-\n" +
 	"\x06status\x18\x02 \x01(\v2\x15.kvorum.v1.ItemStatusR\x06status\x12\\\n" +
-	"\vcredentials\x18\x03 \x03(\v2:.kvorum.v1.DescribeUserScramCredentialsResponse.CredentialR\vcredentials2\xa2\x02\n" +
-	"\x11CredentialService\x12\x80\x01\n" +
-	"\x19AlterUserScramCredentials\x12+.kvorum.v1.AlterUserScramCredentialsRequest\x1a,.kvorum.v1.AlterUserScramCredentialsResponse\"\b\xda\xe2\x18\x04\b\x02\x10\a\x12\x89\x01\n" +
-	"\x1cDescribeUserScramCredentials\x12..kvorum.v1.DescribeUserScramCredentialsRequest\x1a/.kvorum.v1.DescribeUserScramCredentialsResponse\"\b\xda\xe2\x18\x04\b\x02\x10\bBA\n" +
+	"\vcredentials\x18\x03 \x03(\v2:.kvorum.v1.DescribeUserScramCredentialsResponse.CredentialR\vcredentials2\xaa\x02\n" +
+	"\x11CredentialService\x12\x84\x01\n" +
+	"\x19AlterUserScramCredentials\x12+.kvorum.v1.AlterUserScramCredentialsRequest\x1a,.kvorum.v1.AlterUserScramCredentialsResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x03\x12\x8d\x01\n" +
+	"\x1cDescribeUserScramCredentials\x12..kvorum.v1.DescribeUserScramCredentialsRequest\x1a/.kvorum.v1.DescribeUserScramCredentialsResponse\"\f\xda\xe2\x18\x04\b\x02\x10\b\xe0\xe2\x18\x01BA\n" +
 	"\tkvorum.v1B\x14CredentialOuterClassZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
 var (
@@ -704,6 +704,7 @@ func file_kvorum_v1_credential_proto_init() {
 	file_kvorum_v1_access_proto_init()
 	file_kvorum_v1_common_proto_init()
 	file_kvorum_v1_record_proto_init()
+	file_kvorum_v1_retry_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

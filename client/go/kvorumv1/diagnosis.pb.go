@@ -145,7 +145,7 @@ var File_kvorum_v1_diagnosis_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_diagnosis_proto_rawDesc = "" +
 	"\n" +
-	"\x19kvorum/v1/diagnosis.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\"\x11\n" +
+	"\x19kvorum/v1/diagnosis.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x15kvorum/v1/retry.proto\"\x11\n" +
 	"\x0fDiagnoseRequest\"\xa6\x01\n" +
 	"\x10DiagnoseResponse\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x05R\x06nodeId\x12\x18\n" +
@@ -153,9 +153,10 @@ const file_kvorum_v1_diagnosis_proto_rawDesc = "" +
 	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\x12\x1a\n" +
 	"\bsettings\x18\x04 \x01(\fR\bsettings\x12\x18\n" +
 	"\ametrics\x18\x05 \x01(\fR\ametrics\x12\x10\n" +
-	"\x03log\x18\x06 \x01(\fR\x03log2_\n" +
-	"\x10DiagnosisService\x12K\n" +
-	"\bDiagnose\x12\x1a.kvorum.v1.DiagnoseRequest\x1a\x1b.kvorum.v1.DiagnoseResponse\"\x06\xda\xe2\x18\x02\b\x06B6\n" +
+	"\x03log\x18\x06 \x01(\fR\x03log2c\n" +
+	"\x10DiagnosisService\x12O\n" +
+	"\bDiagnose\x12\x1a.kvorum.v1.DiagnoseRequest\x1a\x1b.kvorum.v1.DiagnoseResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x06\xe0\xe2\x18\x01B6\n" +
 	"\tkvorum.v1B\tDiagnosisZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
 var (
@@ -191,6 +192,7 @@ func file_kvorum_v1_diagnosis_proto_init() {
 		return
 	}
 	file_kvorum_v1_access_proto_init()
+	file_kvorum_v1_retry_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -351,7 +351,7 @@ type PutEntryRequest struct {
 	// absent, any previous owner is cleared.
 	Owner *EntryOwner `protobuf:"bytes,7,opt,name=owner,proto3" json:"owner,omitempty"`
 	// Works like `owner` for a session of SessionService, and cannot be combined with it. A session
-	// can own at most 1,000 entries.
+	// can own at most 9,999 entries, whose keys and namespaces have at most 3,900,000 bytes in total.
 	SessionId     string `protobuf:"bytes,8,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2092,7 +2092,7 @@ var File_kvorum_v1_entry_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_entry_proto_rawDesc = "" +
 	"\n" +
-	"\x15kvorum/v1/entry.proto\x12\tkvorum.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\"\x96\x01\n" +
+	"\x15kvorum/v1/entry.proto\x12\tkvorum.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\x1a\x15kvorum/v1/retry.proto\"\x96\x01\n" +
 	"\n" +
 	"EntryStats\x12'\n" +
 	"\x0fcreated_version\x18\x01 \x01(\x03R\x0ecreatedVersion\x12\x1f\n" +
@@ -2280,28 +2280,19 @@ const file_kvorum_v1_entry_proto_rawDesc = "" +
 	"\x18AlterEntryLimitsResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12&\n" +
 	"\x0fmax_entry_count\x18\x02 \x01(\x03R\rmaxEntryCount\x12$\n" +
-	"\x0emax_size_bytes\x18\x03 \x01(\x03R\fmaxSizeBytes2\x87\a\n" +
-	"\fEntryService\x12J\n" +
-	"\x03Put\x12\x1a.kvorum.v1.PutEntryRequest\x1a\x1b.kvorum.v1.PutEntryResponse\"\n" +
-	"\xda\xe2\x18\x06\b\x03\x10\x04\x18d\x12J\n" +
-	"\x03Get\x12\x1a.kvorum.v1.GetEntryRequest\x1a\x1b.kvorum.v1.GetEntryResponse\"\n" +
-	"\xda\xe2\x18\x06\b\x03\x10\x03\x18d\x12S\n" +
-	"\x06Delete\x12\x1d.kvorum.v1.DeleteEntryRequest\x1a\x1e.kvorum.v1.DeleteEntryResponse\"\n" +
-	"\xda\xe2\x18\x06\b\x03\x10\x06\x18d\x12Q\n" +
-	"\x04List\x12\x1d.kvorum.v1.ListEntriesRequest\x1a\x1e.kvorum.v1.ListEntriesResponse\"\n" +
-	"\xda\xe2\x18\x06\b\x03\x10\x03\x18d\x12k\n" +
-	"\x0eListNamespaces\x12%.kvorum.v1.ListEntryNamespacesRequest\x1a&.kvorum.v1.ListEntryNamespacesResponse\"\n" +
-	"\xda\xe2\x18\x06\b\x03\x10\b\x18d\x12R\n" +
-	"\aGetMany\x12\x1c.kvorum.v1.GetEntriesRequest\x1a\x1d.kvorum.v1.GetEntriesResponse\"\n" +
-	"\xda\xe2\x18\x06\b\x03\x10\x03\x18d\x12b\n" +
-	"\vPutExpiring\x12\".kvorum.v1.PutExpiringEntryRequest\x1a#.kvorum.v1.PutExpiringEntryResponse\"\n" +
-	"\xda\xe2\x18\x06\b\x03\x10\x04\x18d\x12S\n" +
-	"\x06Update\x12\x1d.kvorum.v1.UpdateEntryRequest\x1a\x1e.kvorum.v1.UpdateEntryResponse\"\n" +
-	"\xda\xe2\x18\x06\b\x03\x10\x04\x18d\x12[\n" +
+	"\x0emax_size_bytes\x18\x03 \x01(\x03R\fmaxSizeBytes2\xaf\a\n" +
+	"\fEntryService\x12N\n" +
+	"\x03Put\x12\x1a.kvorum.v1.PutEntryRequest\x1a\x1b.kvorum.v1.PutEntryResponse\"\x0e\xda\xe2\x18\x06\b\x03\x10\x04\x18d\xe0\xe2\x18\x03\x12N\n" +
+	"\x03Get\x12\x1a.kvorum.v1.GetEntryRequest\x1a\x1b.kvorum.v1.GetEntryResponse\"\x0e\xda\xe2\x18\x06\b\x03\x10\x03\x18d\xe0\xe2\x18\x01\x12W\n" +
+	"\x06Delete\x12\x1d.kvorum.v1.DeleteEntryRequest\x1a\x1e.kvorum.v1.DeleteEntryResponse\"\x0e\xda\xe2\x18\x06\b\x03\x10\x06\x18d\xe0\xe2\x18\x03\x12U\n" +
+	"\x04List\x12\x1d.kvorum.v1.ListEntriesRequest\x1a\x1e.kvorum.v1.ListEntriesResponse\"\x0e\xda\xe2\x18\x06\b\x03\x10\x03\x18d\xe0\xe2\x18\x01\x12o\n" +
+	"\x0eListNamespaces\x12%.kvorum.v1.ListEntryNamespacesRequest\x1a&.kvorum.v1.ListEntryNamespacesResponse\"\x0e\xda\xe2\x18\x06\b\x03\x10\b\x18d\xe0\xe2\x18\x01\x12V\n" +
+	"\aGetMany\x12\x1c.kvorum.v1.GetEntriesRequest\x1a\x1d.kvorum.v1.GetEntriesResponse\"\x0e\xda\xe2\x18\x06\b\x03\x10\x03\x18d\xe0\xe2\x18\x01\x12f\n" +
+	"\vPutExpiring\x12\".kvorum.v1.PutExpiringEntryRequest\x1a#.kvorum.v1.PutExpiringEntryResponse\"\x0e\xda\xe2\x18\x06\b\x03\x10\x04\x18d\xe0\xe2\x18\x03\x12W\n" +
+	"\x06Update\x12\x1d.kvorum.v1.UpdateEntryRequest\x1a\x1e.kvorum.v1.UpdateEntryResponse\"\x0e\xda\xe2\x18\x06\b\x03\x10\x04\x18d\xe0\xe2\x18\x03\x12_\n" +
 	"\n" +
-	"DeleteMany\x12\x1f.kvorum.v1.DeleteEntriesRequest\x1a .kvorum.v1.DeleteEntriesResponse\"\n" +
-	"\xda\xe2\x18\x06\b\x03\x10\x06\x18d\x12`\n" +
-	"\vAlterLimits\x12\".kvorum.v1.AlterEntryLimitsRequest\x1a#.kvorum.v1.AlterEntryLimitsResponse\"\b\xda\xe2\x18\x04\b\x02\x10\aB<\n" +
+	"DeleteMany\x12\x1f.kvorum.v1.DeleteEntriesRequest\x1a .kvorum.v1.DeleteEntriesResponse\"\x0e\xda\xe2\x18\x06\b\x03\x10\x06\x18d\xe0\xe2\x18\x03\x12d\n" +
+	"\vAlterLimits\x12\".kvorum.v1.AlterEntryLimitsRequest\x1a#.kvorum.v1.AlterEntryLimitsResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x03B<\n" +
 	"\tkvorum.v1B\x0fEntryOuterClassZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
 var (
@@ -2445,6 +2436,7 @@ func file_kvorum_v1_entry_proto_init() {
 	file_kvorum_v1_access_proto_init()
 	file_kvorum_v1_common_proto_init()
 	file_kvorum_v1_record_proto_init()
+	file_kvorum_v1_retry_proto_init()
 	file_kvorum_v1_entry_proto_msgTypes[4].OneofWrappers = []any{}
 	file_kvorum_v1_entry_proto_msgTypes[6].OneofWrappers = []any{}
 	file_kvorum_v1_entry_proto_msgTypes[8].OneofWrappers = []any{}

@@ -485,7 +485,7 @@ var File_kvorum_v1_feature_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_feature_proto_rawDesc = "" +
 	"\n" +
-	"\x17kvorum/v1/feature.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\"\xca\x02\n" +
+	"\x17kvorum/v1/feature.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x15kvorum/v1/retry.proto\"\xca\x02\n" +
 	"\x15UpdateFeaturesRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12?\n" +
@@ -518,10 +518,11 @@ const file_kvorum_v1_feature_proto_rawDesc = "" +
 	" FEATURE_UPGRADE_TYPE_UNSPECIFIED\x10\x00\x12 \n" +
 	"\x1cFEATURE_UPGRADE_TYPE_UPGRADE\x10\x01\x12'\n" +
 	"#FEATURE_UPGRADE_TYPE_SAFE_DOWNGRADE\x10\x02\x12)\n" +
-	"%FEATURE_UPGRADE_TYPE_UNSAFE_DOWNGRADE\x10\x032\xd6\x01\n" +
-	"\x0eFeatureService\x12_\n" +
-	"\x0eUpdateFeatures\x12 .kvorum.v1.UpdateFeaturesRequest\x1a!.kvorum.v1.UpdateFeaturesResponse\"\b\xda\xe2\x18\x04\b\x02\x10\a\x12c\n" +
-	"\x10DescribeFeatures\x12\".kvorum.v1.DescribeFeaturesRequest\x1a#.kvorum.v1.DescribeFeaturesResponse\"\x06\xda\xe2\x18\x02\b\x01B4\n" +
+	"%FEATURE_UPGRADE_TYPE_UNSAFE_DOWNGRADE\x10\x032\xde\x01\n" +
+	"\x0eFeatureService\x12c\n" +
+	"\x0eUpdateFeatures\x12 .kvorum.v1.UpdateFeaturesRequest\x1a!.kvorum.v1.UpdateFeaturesResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x03\x12g\n" +
+	"\x10DescribeFeatures\x12\".kvorum.v1.DescribeFeaturesRequest\x1a#.kvorum.v1.DescribeFeaturesResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x01\xe0\xe2\x18\x01B4\n" +
 	"\tkvorum.v1B\aFeatureZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
 var (
@@ -580,6 +581,7 @@ func file_kvorum_v1_feature_proto_init() {
 	}
 	file_kvorum_v1_access_proto_init()
 	file_kvorum_v1_common_proto_init()
+	file_kvorum_v1_retry_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

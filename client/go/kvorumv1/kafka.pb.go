@@ -878,7 +878,7 @@ var File_kvorum_v1_kafka_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_kafka_proto_rawDesc = "" +
 	"\n" +
-	"\x15kvorum/v1/kafka.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\"\xd5\x01\n" +
+	"\x15kvorum/v1/kafka.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\x1a\x15kvorum/v1/retry.proto\"\xd5\x01\n" +
 	"\x12EnableKafkaRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x18\n" +
@@ -945,13 +945,14 @@ const file_kvorum_v1_kafka_proto_rawDesc = "" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12H\n" +
 	"\aresults\x18\x02 \x03(\v2..kvorum.v1.AssignReplicasToDirsResponse.ResultR\aresults\x1a7\n" +
 	"\x06Result\x12-\n" +
-	"\x06status\x18\x01 \x01(\v2\x15.kvorum.v1.ItemStatusR\x06status2\xdc\x03\n" +
-	"\fKafkaService\x12V\n" +
-	"\vEnableKafka\x12\x1d.kvorum.v1.EnableKafkaRequest\x1a\x1e.kvorum.v1.EnableKafkaResponse\"\b\xda\xe2\x18\x04\b\x02\x10\a\x12V\n" +
-	"\vResumeKafka\x12\x1d.kvorum.v1.ResumeKafkaRequest\x1a\x1e.kvorum.v1.ResumeKafkaResponse\"\b\xda\xe2\x18\x04\b\x02\x10\a\x12M\n" +
-	"\bHandBack\x12\x1a.kvorum.v1.HandBackRequest\x1a\x1b.kvorum.v1.HandBackResponse\"\b\xda\xe2\x18\x04\b\x02\x10\a\x12o\n" +
-	"\x14AssignReplicasToDirs\x12&.kvorum.v1.AssignReplicasToDirsRequest\x1a'.kvorum.v1.AssignReplicasToDirsResponse\"\x06\xda\xe2\x18\x02\b\x04\x12\\\n" +
-	"\rDescribeKafka\x12\x1f.kvorum.v1.DescribeKafkaRequest\x1a .kvorum.v1.DescribeKafkaResponse\"\b\xda\xe2\x18\x04\b\x02\x10\bB2\n" +
+	"\x06status\x18\x01 \x01(\v2\x15.kvorum.v1.ItemStatusR\x06status2\xf0\x03\n" +
+	"\fKafkaService\x12Z\n" +
+	"\vEnableKafka\x12\x1d.kvorum.v1.EnableKafkaRequest\x1a\x1e.kvorum.v1.EnableKafkaResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x03\x12Z\n" +
+	"\vResumeKafka\x12\x1d.kvorum.v1.ResumeKafkaRequest\x1a\x1e.kvorum.v1.ResumeKafkaResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x02\x12Q\n" +
+	"\bHandBack\x12\x1a.kvorum.v1.HandBackRequest\x1a\x1b.kvorum.v1.HandBackResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x02\x12s\n" +
+	"\x14AssignReplicasToDirs\x12&.kvorum.v1.AssignReplicasToDirsRequest\x1a'.kvorum.v1.AssignReplicasToDirsResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x04\xe0\xe2\x18\x02\x12`\n" +
+	"\rDescribeKafka\x12\x1f.kvorum.v1.DescribeKafkaRequest\x1a .kvorum.v1.DescribeKafkaResponse\"\f\xda\xe2\x18\x04\b\x02\x10\b\xe0\xe2\x18\x01B2\n" +
 	"\tkvorum.v1B\x05KafkaZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
 var (
@@ -1030,6 +1031,7 @@ func file_kvorum_v1_kafka_proto_init() {
 	file_kvorum_v1_access_proto_init()
 	file_kvorum_v1_common_proto_init()
 	file_kvorum_v1_record_proto_init()
+	file_kvorum_v1_retry_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

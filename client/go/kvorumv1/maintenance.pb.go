@@ -1234,7 +1234,7 @@ var File_kvorum_v1_maintenance_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_maintenance_proto_rawDesc = "" +
 	"\n" +
-	"\x1bkvorum/v1/maintenance.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\"7\n" +
+	"\x1bkvorum/v1/maintenance.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\x1a\x15kvorum/v1/retry.proto\"7\n" +
 	"\x16TriggerSnapshotRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\xb1\x01\n" +
@@ -1343,12 +1343,14 @@ const file_kvorum_v1_maintenance_proto_rawDesc = "" +
 	"\x10THING_KIND_BLOCK\x10\r\x12\x15\n" +
 	"\x11THING_KIND_POLICY\x10\x0e\x12\x16\n" +
 	"\x12THING_KIND_BALANCE\x10\x0f\x12\x1b\n" +
-	"\x17THING_KIND_ENTRY_LIMITS\x10\x102\xeb\x03\n" +
-	"\x12MaintenanceService\x12b\n" +
-	"\x0fTriggerSnapshot\x12!.kvorum.v1.TriggerSnapshotRequest\x1a\".kvorum.v1.TriggerSnapshotResponse\"\b\xda\xe2\x18\x04\b\x02\x10\a\x12]\n" +
-	"\x0eDigestMetadata\x12 .kvorum.v1.DigestMetadataRequest\x1a!.kvorum.v1.DigestMetadataResponse\"\x06\xda\xe2\x18\x02\b\x04\x12V\n" +
-	"\vListCommits\x12\x1d.kvorum.v1.ListCommitsRequest\x1a\x1e.kvorum.v1.ListCommitsResponse\"\b\xda\xe2\x18\x04\b\x02\x10\a\x12W\n" +
-	"\fFindPosition\x12\x1e.kvorum.v1.FindPositionRequest\x1a\x1f.kvorum.v1.FindPositionResponse\"\x06\xda\xe2\x18\x02\b\x01\x12a\n" +
+	"\x17THING_KIND_ENTRY_LIMITS\x10\x102\xfb\x03\n" +
+	"\x12MaintenanceService\x12f\n" +
+	"\x0fTriggerSnapshot\x12!.kvorum.v1.TriggerSnapshotRequest\x1a\".kvorum.v1.TriggerSnapshotResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x02\x12a\n" +
+	"\x0eDigestMetadata\x12 .kvorum.v1.DigestMetadataRequest\x1a!.kvorum.v1.DigestMetadataResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x04\xe0\xe2\x18\x01\x12Z\n" +
+	"\vListCommits\x12\x1d.kvorum.v1.ListCommitsRequest\x1a\x1e.kvorum.v1.ListCommitsResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x01\x12[\n" +
+	"\fFindPosition\x12\x1e.kvorum.v1.FindPositionRequest\x1a\x1f.kvorum.v1.FindPositionResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x01\xe0\xe2\x18\x01\x12a\n" +
 	"\x0eDownloadBackup\x12 .kvorum.v1.DownloadBackupRequest\x1a!.kvorum.v1.DownloadBackupResponse\"\b\xda\xe2\x18\x04\b\x02\x10\x020\x01B8\n" +
 	"\tkvorum.v1B\vMaintenanceZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
@@ -1441,6 +1443,7 @@ func file_kvorum_v1_maintenance_proto_init() {
 	file_kvorum_v1_access_proto_init()
 	file_kvorum_v1_common_proto_init()
 	file_kvorum_v1_record_proto_init()
+	file_kvorum_v1_retry_proto_init()
 	file_kvorum_v1_maintenance_proto_msgTypes[9].OneofWrappers = []any{
 		(*Thing_Topic)(nil),
 		(*Thing_BrokerId)(nil),

@@ -1516,7 +1516,7 @@ var File_kvorum_v1_metadata_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_metadata_proto_rawDesc = "" +
 	"\n" +
-	"\x18kvorum/v1/metadata.proto\x12\tkvorum.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16kvorum/v1/access.proto\x1a\x13kvorum/v1/acl.proto\x1a\x16kvorum/v1/broker.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/config.proto\x1a\x1akvorum/v1/credential.proto\x1a\x15kvorum/v1/entry.proto\x1a\x17kvorum/v1/feature.proto\x1a\x15kvorum/v1/quota.proto\x1a\x15kvorum/v1/topic.proto\"\xd4\v\n" +
+	"\x18kvorum/v1/metadata.proto\x12\tkvorum.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16kvorum/v1/access.proto\x1a\x13kvorum/v1/acl.proto\x1a\x16kvorum/v1/broker.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/config.proto\x1a\x1akvorum/v1/credential.proto\x1a\x15kvorum/v1/entry.proto\x1a\x17kvorum/v1/feature.proto\x1a\x15kvorum/v1/quota.proto\x1a\x15kvorum/v1/retry.proto\x1a\x15kvorum/v1/topic.proto\"\xd4\v\n" +
 	"\tOperation\x129\n" +
 	"\tput_entry\x18\x01 \x01(\v2\x1a.kvorum.v1.PutEntryRequestH\x00R\bputEntry\x12B\n" +
 	"\fdelete_entry\x18\x02 \x01(\v2\x1d.kvorum.v1.DeleteEntryRequestH\x00R\vdeleteEntry\x12E\n" +
@@ -1621,10 +1621,12 @@ const file_kvorum_v1_metadata_proto_rawDesc = "" +
 	"wait_count\x18\x05 \x01(\x05R\twaitCount\x12&\n" +
 	"\x0fwait_broker_ids\x18\x06 \x03(\x05R\rwaitBrokerIds\"I\n" +
 	"\x14AwaitAppliedResponse\x121\n" +
-	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header2\xb1\x01\n" +
-	"\x0fMetadataService\x12W\n" +
-	"\fAwaitApplied\x12\x1e.kvorum.v1.AwaitAppliedRequest\x1a\x1f.kvorum.v1.AwaitAppliedResponse\"\x06\xda\xe2\x18\x02\b\x01\x12E\n" +
-	"\x06Commit\x12\x18.kvorum.v1.CommitRequest\x1a\x19.kvorum.v1.CommitResponse\"\x06\xda\xe2\x18\x02\b\x03B5\n" +
+	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header2\xb9\x01\n" +
+	"\x0fMetadataService\x12[\n" +
+	"\fAwaitApplied\x12\x1e.kvorum.v1.AwaitAppliedRequest\x1a\x1f.kvorum.v1.AwaitAppliedResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x01\xe0\xe2\x18\x01\x12I\n" +
+	"\x06Commit\x12\x18.kvorum.v1.CommitRequest\x1a\x19.kvorum.v1.CommitResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x03\xe0\xe2\x18\x03B5\n" +
 	"\tkvorum.v1B\bMetadataZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
 var (
@@ -1783,6 +1785,7 @@ func file_kvorum_v1_metadata_proto_init() {
 	file_kvorum_v1_entry_proto_init()
 	file_kvorum_v1_feature_proto_init()
 	file_kvorum_v1_quota_proto_init()
+	file_kvorum_v1_retry_proto_init()
 	file_kvorum_v1_topic_proto_init()
 	file_kvorum_v1_metadata_proto_msgTypes[0].OneofWrappers = []any{
 		(*Operation_PutEntry)(nil),

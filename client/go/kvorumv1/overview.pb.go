@@ -846,7 +846,7 @@ var File_kvorum_v1_overview_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_overview_proto_rawDesc = "" +
 	"\n" +
-	"\x18kvorum/v1/overview.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x17kvorum/v1/balance.proto\x1a\x1bkvorum/v1/maintenance.proto\x1a\x16kvorum/v1/quorum.proto\"-\n" +
+	"\x18kvorum/v1/overview.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x17kvorum/v1/balance.proto\x1a\x1bkvorum/v1/maintenance.proto\x1a\x16kvorum/v1/quorum.proto\x1a\x15kvorum/v1/retry.proto\"-\n" +
 	"\x12GetOverviewRequest\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x05R\x06nodeId\"\xd9\x03\n" +
 	"\fHealthReport\x124\n" +
@@ -927,9 +927,10 @@ const file_kvorum_v1_overview_proto_rawDesc = "" +
 	"\anode_id\x18\x01 \x01(\x05R\x06nodeId\x12\x18\n" +
 	"\arelease\x18\x02 \x01(\tR\arelease\x12&\n" +
 	"\x0fdisk_size_bytes\x18\x03 \x01(\x03R\rdiskSizeBytes\x12&\n" +
-	"\x0fdisk_free_bytes\x18\x04 \x01(\x03R\rdiskFreeBytes2g\n" +
-	"\x0fOverviewService\x12T\n" +
-	"\vGetOverview\x12\x1d.kvorum.v1.GetOverviewRequest\x1a\x1e.kvorum.v1.GetOverviewResponse\"\x06\xda\xe2\x18\x02\b\x05B5\n" +
+	"\x0fdisk_free_bytes\x18\x04 \x01(\x03R\rdiskFreeBytes2k\n" +
+	"\x0fOverviewService\x12X\n" +
+	"\vGetOverview\x12\x1d.kvorum.v1.GetOverviewRequest\x1a\x1e.kvorum.v1.GetOverviewResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x05\xe0\xe2\x18\x01B5\n" +
 	"\tkvorum.v1B\bOverviewZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
 var (
@@ -992,6 +993,7 @@ func file_kvorum_v1_overview_proto_init() {
 	file_kvorum_v1_balance_proto_init()
 	file_kvorum_v1_maintenance_proto_init()
 	file_kvorum_v1_quorum_proto_init()
+	file_kvorum_v1_retry_proto_init()
 	file_kvorum_v1_overview_proto_msgTypes[3].OneofWrappers = []any{}
 	file_kvorum_v1_overview_proto_msgTypes[5].OneofWrappers = []any{}
 	type x struct{}

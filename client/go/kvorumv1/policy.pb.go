@@ -600,7 +600,7 @@ var File_kvorum_v1_policy_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_policy_proto_rawDesc = "" +
 	"\n" +
-	"\x16kvorum/v1/policy.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\"\x9a\x01\n" +
+	"\x16kvorum/v1/policy.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\x1a\x15kvorum/v1/retry.proto\"\x9a\x01\n" +
 	"\x10SetPolicyRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x124\n" +
@@ -644,12 +644,12 @@ const file_kvorum_v1_policy_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12J\n" +
 	"\n" +
 	"violations\x18\x02 \x03(\v2*.kvorum.v1.CheckPoliciesResponse.ViolationR\n" +
-	"violations2\xf5\x02\n" +
-	"\rPolicyService\x12P\n" +
-	"\tSetPolicy\x12\x1b.kvorum.v1.SetPolicyRequest\x1a\x1c.kvorum.v1.SetPolicyResponse\"\b\xda\xe2\x18\x04\b\x02\x10\a\x12Y\n" +
-	"\fDeletePolicy\x12\x1e.kvorum.v1.DeletePolicyRequest\x1a\x1f.kvorum.v1.DeletePolicyResponse\"\b\xda\xe2\x18\x04\b\x02\x10\a\x12Y\n" +
-	"\fListPolicies\x12\x1e.kvorum.v1.ListPoliciesRequest\x1a\x1f.kvorum.v1.ListPoliciesResponse\"\b\xda\xe2\x18\x04\b\x02\x10\b\x12\\\n" +
-	"\rCheckPolicies\x12\x1f.kvorum.v1.CheckPoliciesRequest\x1a .kvorum.v1.CheckPoliciesResponse\"\b\xda\xe2\x18\x04\b\x02\x10\bB3\n" +
+	"violations2\x85\x03\n" +
+	"\rPolicyService\x12T\n" +
+	"\tSetPolicy\x12\x1b.kvorum.v1.SetPolicyRequest\x1a\x1c.kvorum.v1.SetPolicyResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x03\x12]\n" +
+	"\fDeletePolicy\x12\x1e.kvorum.v1.DeletePolicyRequest\x1a\x1f.kvorum.v1.DeletePolicyResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x03\x12]\n" +
+	"\fListPolicies\x12\x1e.kvorum.v1.ListPoliciesRequest\x1a\x1f.kvorum.v1.ListPoliciesResponse\"\f\xda\xe2\x18\x04\b\x02\x10\b\xe0\xe2\x18\x01\x12`\n" +
+	"\rCheckPolicies\x12\x1f.kvorum.v1.CheckPoliciesRequest\x1a .kvorum.v1.CheckPoliciesResponse\"\f\xda\xe2\x18\x04\b\x02\x10\b\xe0\xe2\x18\x01B3\n" +
 	"\tkvorum.v1B\x06PolicyZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
 var (
@@ -724,6 +724,7 @@ func file_kvorum_v1_policy_proto_init() {
 	file_kvorum_v1_access_proto_init()
 	file_kvorum_v1_common_proto_init()
 	file_kvorum_v1_record_proto_init()
+	file_kvorum_v1_retry_proto_init()
 	file_kvorum_v1_policy_proto_msgTypes[1].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

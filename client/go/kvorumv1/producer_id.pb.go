@@ -152,7 +152,7 @@ var File_kvorum_v1_producer_id_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_producer_id_proto_rawDesc = "" +
 	"\n" +
-	"\x1bkvorum/v1/producer_id.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\"\xae\x01\n" +
+	"\x1bkvorum/v1/producer_id.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x15kvorum/v1/retry.proto\"\xae\x01\n" +
 	"\x1aAllocateProducerIdsRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x1b\n" +
@@ -162,9 +162,10 @@ const file_kvorum_v1_producer_id_proto_rawDesc = "" +
 	"\x1bAllocateProducerIdsResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12*\n" +
 	"\x11first_producer_id\x18\x02 \x01(\x03R\x0ffirstProducerId\x12\x14\n" +
-	"\x05count\x18\x03 \x01(\x05R\x05count2\x81\x01\n" +
-	"\x11ProducerIdService\x12l\n" +
-	"\x13AllocateProducerIds\x12%.kvorum.v1.AllocateProducerIdsRequest\x1a&.kvorum.v1.AllocateProducerIdsResponse\"\x06\xda\xe2\x18\x02\b\x04B7\n" +
+	"\x05count\x18\x03 \x01(\x05R\x05count2\x85\x01\n" +
+	"\x11ProducerIdService\x12p\n" +
+	"\x13AllocateProducerIds\x12%.kvorum.v1.AllocateProducerIdsRequest\x1a&.kvorum.v1.AllocateProducerIdsResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x04\xe0\xe2\x18\x02B7\n" +
 	"\tkvorum.v1B\n" +
 	"ProducerIdZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
@@ -206,6 +207,7 @@ func file_kvorum_v1_producer_id_proto_init() {
 	}
 	file_kvorum_v1_access_proto_init()
 	file_kvorum_v1_common_proto_init()
+	file_kvorum_v1_retry_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -919,8 +919,11 @@ type ReplicaStatus struct {
 	Unlisted bool `protobuf:"varint,12,opt,name=unlisted,proto3" json:"unlisted,omitempty"`
 	// Set by the leader for a voter of a static quorum whose controller.quorum.voters differs from the voters.
 	ListsOtherVoters bool `protobuf:"varint,13,opt,name=lists_other_voters,json=listsOtherVoters,proto3" json:"lists_other_voters,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The replica is still loading its snapshot or replaying its log, so it could not serve as the leader yet.
+	// The leader reports it for every replica, and another node only for itself.
+	Loading       bool `protobuf:"varint,14,opt,name=loading,proto3" json:"loading,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReplicaStatus) Reset() {
@@ -1044,6 +1047,13 @@ func (x *ReplicaStatus) GetListsOtherVoters() bool {
 	return false
 }
 
+func (x *ReplicaStatus) GetLoading() bool {
+	if x != nil {
+		return x.Loading
+	}
+	return false
+}
+
 // Why the leader cannot reach a voter at the address in the voter set.
 type AddressProblem struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
@@ -1134,6 +1144,7 @@ type DataPlaneStatus struct {
 	StalledBrokers    []int32                             `protobuf:"varint,23,rep,packed,name=stalled_brokers,json=stalledBrokers,proto3" json:"stalled_brokers,omitempty"`     // see StalledBrokersRecord
 	LacksKafkaHistory bool                                `protobuf:"varint,24,opt,name=lacks_kafka_history,json=lacksKafkaHistory,proto3" json:"lacks_kafka_history,omitempty"` // a Kafka cluster's level is too low for KafkaHistoryRecord
 	FillingNamespaces []*DataPlaneStatus_FillingNamespace `protobuf:"bytes,50,rep,name=filling_namespaces,json=fillingNamespaces,proto3" json:"filling_namespaces,omitempty"`    // the 10 fullest, in descending order
+	FillingSessions   []*DataPlaneStatus_FillingSession   `protobuf:"bytes,70,rep,name=filling_sessions,json=fillingSessions,proto3" json:"filling_sessions,omitempty"`          // the 10 fullest, in descending order
 	// The longest recent delay of the leader's Kafka listener. 0 unless it is overloaded.
 	KafkaListenerDelayMs   int64                                 `protobuf:"varint,30,opt,name=kafka_listener_delay_ms,json=kafkaListenerDelayMs,proto3" json:"kafka_listener_delay_ms,omitempty"`
 	DeclinedPartitions     []*DataPlaneStatus_DeclinedPartitions `protobuf:"bytes,25,rep,name=declined_partitions,json=declinedPartitions,proto3" json:"declined_partitions,omitempty"`
@@ -1294,6 +1305,13 @@ func (x *DataPlaneStatus) GetLacksKafkaHistory() bool {
 func (x *DataPlaneStatus) GetFillingNamespaces() []*DataPlaneStatus_FillingNamespace {
 	if x != nil {
 		return x.FillingNamespaces
+	}
+	return nil
+}
+
+func (x *DataPlaneStatus) GetFillingSessions() []*DataPlaneStatus_FillingSession {
+	if x != nil {
+		return x.FillingSessions
 	}
 	return nil
 }
@@ -1588,7 +1606,8 @@ type DescribeQuorumResponse struct {
 	Rivals            []*Rival           `protobuf:"bytes,32,rep,name=rivals,proto3" json:"rivals,omitempty"`
 	// Set if the answering node is a sole voter that has stopped leading, because this node leads another
 	// history or generation and has called it.
-	YieldedTo     *int32 `protobuf:"varint,33,opt,name=yielded_to,json=yieldedTo,proto3,oneof" json:"yielded_to,omitempty"`
+	YieldedTo     *int32                `protobuf:"varint,33,opt,name=yielded_to,json=yieldedTo,proto3,oneof" json:"yielded_to,omitempty"`
+	SnapshotCopy  *SnapshotCopyProgress `protobuf:"bytes,34,opt,name=snapshot_copy,json=snapshotCopy,proto3" json:"snapshot_copy,omitempty"` // set while the answering node copies the leader's snapshot
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1777,6 +1796,65 @@ func (x *DescribeQuorumResponse) GetYieldedTo() int32 {
 	return 0
 }
 
+func (x *DescribeQuorumResponse) GetSnapshotCopy() *SnapshotCopyProgress {
+	if x != nil {
+		return x.SnapshotCopy
+	}
+	return nil
+}
+
+type SnapshotCopyProgress struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	CopiedBytes   int64                  `protobuf:"varint,1,opt,name=copied_bytes,json=copiedBytes,proto3" json:"copied_bytes,omitempty"` // estimated from the number of chunks
+	TotalBytes    int64                  `protobuf:"varint,2,opt,name=total_bytes,json=totalBytes,proto3" json:"total_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SnapshotCopyProgress) Reset() {
+	*x = SnapshotCopyProgress{}
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SnapshotCopyProgress) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SnapshotCopyProgress) ProtoMessage() {}
+
+func (x *SnapshotCopyProgress) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SnapshotCopyProgress.ProtoReflect.Descriptor instead.
+func (*SnapshotCopyProgress) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *SnapshotCopyProgress) GetCopiedBytes() int64 {
+	if x != nil {
+		return x.CopiedBytes
+	}
+	return 0
+}
+
+func (x *SnapshotCopyProgress) GetTotalBytes() int64 {
+	if x != nil {
+		return x.TotalBytes
+	}
+	return 0
+}
+
 // A process that the answering node ignores, because the two have committed different records.
 type Rival struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -1789,7 +1867,7 @@ type Rival struct {
 
 func (x *Rival) Reset() {
 	*x = Rival{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[20]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1801,7 +1879,7 @@ func (x *Rival) String() string {
 func (*Rival) ProtoMessage() {}
 
 func (x *Rival) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[20]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1814,7 +1892,7 @@ func (x *Rival) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rival.ProtoReflect.Descriptor instead.
 func (*Rival) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{20}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Rival) GetNodeId() int32 {
@@ -1849,7 +1927,7 @@ type DataPlaneStatus_RefusedBroker struct {
 
 func (x *DataPlaneStatus_RefusedBroker) Reset() {
 	*x = DataPlaneStatus_RefusedBroker{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[21]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1861,7 +1939,7 @@ func (x *DataPlaneStatus_RefusedBroker) String() string {
 func (*DataPlaneStatus_RefusedBroker) ProtoMessage() {}
 
 func (x *DataPlaneStatus_RefusedBroker) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[21]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1902,7 +1980,7 @@ type DataPlaneStatus_FillingNamespace struct {
 
 func (x *DataPlaneStatus_FillingNamespace) Reset() {
 	*x = DataPlaneStatus_FillingNamespace{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[22]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1914,7 +1992,7 @@ func (x *DataPlaneStatus_FillingNamespace) String() string {
 func (*DataPlaneStatus_FillingNamespace) ProtoMessage() {}
 
 func (x *DataPlaneStatus_FillingNamespace) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[22]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1944,6 +2022,59 @@ func (x *DataPlaneStatus_FillingNamespace) GetPercent() int64 {
 	return 0
 }
 
+// A client session that has used at least 80% of a limit on its entries.
+type DataPlaneStatus_FillingSession struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	SessionId     string                 `protobuf:"bytes,1,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`
+	Percent       int64                  `protobuf:"varint,2,opt,name=percent,proto3" json:"percent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DataPlaneStatus_FillingSession) Reset() {
+	*x = DataPlaneStatus_FillingSession{}
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DataPlaneStatus_FillingSession) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DataPlaneStatus_FillingSession) ProtoMessage() {}
+
+func (x *DataPlaneStatus_FillingSession) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DataPlaneStatus_FillingSession.ProtoReflect.Descriptor instead.
+func (*DataPlaneStatus_FillingSession) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 2}
+}
+
+func (x *DataPlaneStatus_FillingSession) GetSessionId() string {
+	if x != nil {
+		return x.SessionId
+	}
+	return ""
+}
+
+func (x *DataPlaneStatus_FillingSession) GetPercent() int64 {
+	if x != nil {
+		return x.Percent
+	}
+	return 0
+}
+
 // Partitions of one exclusive topic that a broker has recently failed to open.
 type DataPlaneStatus_DeclinedPartitions struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
@@ -1957,7 +2088,7 @@ type DataPlaneStatus_DeclinedPartitions struct {
 
 func (x *DataPlaneStatus_DeclinedPartitions) Reset() {
 	*x = DataPlaneStatus_DeclinedPartitions{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[23]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1969,7 +2100,7 @@ func (x *DataPlaneStatus_DeclinedPartitions) String() string {
 func (*DataPlaneStatus_DeclinedPartitions) ProtoMessage() {}
 
 func (x *DataPlaneStatus_DeclinedPartitions) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[23]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1982,7 +2113,7 @@ func (x *DataPlaneStatus_DeclinedPartitions) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use DataPlaneStatus_DeclinedPartitions.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_DeclinedPartitions) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 2}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 3}
 }
 
 func (x *DataPlaneStatus_DeclinedPartitions) GetBrokerId() int32 {
@@ -2027,7 +2158,7 @@ type DataPlaneStatus_UnservedPartition struct {
 
 func (x *DataPlaneStatus_UnservedPartition) Reset() {
 	*x = DataPlaneStatus_UnservedPartition{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[24]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2039,7 +2170,7 @@ func (x *DataPlaneStatus_UnservedPartition) String() string {
 func (*DataPlaneStatus_UnservedPartition) ProtoMessage() {}
 
 func (x *DataPlaneStatus_UnservedPartition) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[24]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2052,7 +2183,7 @@ func (x *DataPlaneStatus_UnservedPartition) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use DataPlaneStatus_UnservedPartition.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_UnservedPartition) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 3}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 4}
 }
 
 func (x *DataPlaneStatus_UnservedPartition) GetTopic() string {
@@ -2115,7 +2246,7 @@ type DataPlaneStatus_Service struct {
 
 func (x *DataPlaneStatus_Service) Reset() {
 	*x = DataPlaneStatus_Service{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[25]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2127,7 +2258,7 @@ func (x *DataPlaneStatus_Service) String() string {
 func (*DataPlaneStatus_Service) ProtoMessage() {}
 
 func (x *DataPlaneStatus_Service) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[25]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2140,7 +2271,7 @@ func (x *DataPlaneStatus_Service) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataPlaneStatus_Service.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_Service) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 4}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 5}
 }
 
 func (x *DataPlaneStatus_Service) GetTopic() string {
@@ -2244,7 +2375,7 @@ type DataPlaneStatus_Service_Partitions struct {
 
 func (x *DataPlaneStatus_Service_Partitions) Reset() {
 	*x = DataPlaneStatus_Service_Partitions{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[26]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2256,7 +2387,7 @@ func (x *DataPlaneStatus_Service_Partitions) String() string {
 func (*DataPlaneStatus_Service_Partitions) ProtoMessage() {}
 
 func (x *DataPlaneStatus_Service_Partitions) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[26]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2269,7 +2400,7 @@ func (x *DataPlaneStatus_Service_Partitions) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use DataPlaneStatus_Service_Partitions.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_Service_Partitions) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 4, 0}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 5, 0}
 }
 
 func (x *DataPlaneStatus_Service_Partitions) GetCount() int32 {
@@ -2296,7 +2427,7 @@ type DataPlaneStatus_Service_Moves struct {
 
 func (x *DataPlaneStatus_Service_Moves) Reset() {
 	*x = DataPlaneStatus_Service_Moves{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[27]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2308,7 +2439,7 @@ func (x *DataPlaneStatus_Service_Moves) String() string {
 func (*DataPlaneStatus_Service_Moves) ProtoMessage() {}
 
 func (x *DataPlaneStatus_Service_Moves) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[27]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2321,7 +2452,7 @@ func (x *DataPlaneStatus_Service_Moves) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataPlaneStatus_Service_Moves.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_Service_Moves) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 4, 1}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 5, 1}
 }
 
 func (x *DataPlaneStatus_Service_Moves) GetCause() string {
@@ -2342,7 +2473,7 @@ var File_kvorum_v1_quorum_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\n" +
-	"\x16kvorum/v1/quorum.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\"\x8f\x01\n" +
+	"\x16kvorum/v1/quorum.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x15kvorum/v1/retry.proto\"\x8f\x01\n" +
 	"\vQuorumVoter\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x05R\x06nodeId\x12!\n" +
 	"\fdirectory_id\x18\x02 \x01(\tR\vdirectoryId\x12D\n" +
@@ -2401,7 +2532,7 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x0ffault_tolerance\x18\x03 \x01(\x05R\x0efaultTolerance\"6\n" +
 	"\x15DescribeQuorumRequest\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\xce\x04\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\xe8\x04\n" +
 	"\rReplicaStatus\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x05R\x06nodeId\x12!\n" +
 	"\fdirectory_id\x18\x02 \x01(\tR\vdirectoryId\x12D\n" +
@@ -2416,12 +2547,13 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	" \x01(\v2\x19.kvorum.v1.AddressProblemR\x0eaddressProblem\x12,\n" +
 	"\x12kafka_directory_id\x18\v \x01(\tR\x10kafkaDirectoryId\x12\x1a\n" +
 	"\bunlisted\x18\f \x01(\bR\bunlisted\x12,\n" +
-	"\x12lists_other_voters\x18\r \x01(\bR\x10listsOtherVoters\"\x9d\x01\n" +
+	"\x12lists_other_voters\x18\r \x01(\bR\x10listsOtherVoters\x12\x18\n" +
+	"\aloading\x18\x0e \x01(\bR\aloading\"\x9d\x01\n" +
 	"\x0eAddressProblem\x12\x14\n" +
 	"\x05cause\x18\x01 \x01(\tR\x05cause\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x120\n" +
 	"\x14empty_data_directory\x18\x03 \x01(\bR\x12emptyDataDirectory\x12,\n" +
-	"\x12other_directory_id\x18\x04 \x01(\tR\x10otherDirectoryId\"\xa4\x16\n" +
+	"\x12other_directory_id\x18\x04 \x01(\tR\x10otherDirectoryId\"\xc5\x17\n" +
 	"\x0fDataPlaneStatus\x12!\n" +
 	"\fbroker_count\x18\x01 \x01(\x05R\vbrokerCount\x12.\n" +
 	"\x13active_broker_count\x18\x02 \x01(\x05R\x11activeBrokerCount\x12%\n" +
@@ -2440,7 +2572,8 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x0frefused_brokers\x18\x16 \x03(\v2(.kvorum.v1.DataPlaneStatus.RefusedBrokerR\x0erefusedBrokers\x12'\n" +
 	"\x0fstalled_brokers\x18\x17 \x03(\x05R\x0estalledBrokers\x12.\n" +
 	"\x13lacks_kafka_history\x18\x18 \x01(\bR\x11lacksKafkaHistory\x12Z\n" +
-	"\x12filling_namespaces\x182 \x03(\v2+.kvorum.v1.DataPlaneStatus.FillingNamespaceR\x11fillingNamespaces\x125\n" +
+	"\x12filling_namespaces\x182 \x03(\v2+.kvorum.v1.DataPlaneStatus.FillingNamespaceR\x11fillingNamespaces\x12T\n" +
+	"\x10filling_sessions\x18F \x03(\v2).kvorum.v1.DataPlaneStatus.FillingSessionR\x0ffillingSessions\x125\n" +
 	"\x17kafka_listener_delay_ms\x18\x1e \x01(\x03R\x14kafkaListenerDelayMs\x12^\n" +
 	"\x13declined_partitions\x18\x19 \x03(\v2-.kvorum.v1.DataPlaneStatus.DeclinedPartitionsR\x12declinedPartitions\x12]\n" +
 	"\x13unserved_partitions\x18\x1a \x03(\v2,.kvorum.v1.DataPlaneStatus.UnservedPartitionR\x12unservedPartitions\x128\n" +
@@ -2456,7 +2589,11 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x10FillingNamespace\x12\x17\n" +
 	"\x04name\x18\x01 \x01(\tH\x00R\x04name\x88\x01\x01\x12\x18\n" +
 	"\apercent\x18\x02 \x01(\x03R\apercentB\a\n" +
-	"\x05_name\x1a\x91\x01\n" +
+	"\x05_name\x1aI\n" +
+	"\x0eFillingSession\x12\x1d\n" +
+	"\n" +
+	"session_id\x18\x01 \x01(\tR\tsessionId\x12\x18\n" +
+	"\apercent\x18\x02 \x01(\x03R\apercent\x1a\x91\x01\n" +
 	"\x12DeclinedPartitions\x12\x1b\n" +
 	"\tbroker_id\x18\x01 \x01(\x05R\bbrokerId\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12+\n" +
@@ -2514,7 +2651,7 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\fbroker_count\x18\x03 \x01(\x05R\vbrokerCount\x12\x1f\n" +
 	"\vtopic_count\x18\x04 \x01(\x03R\n" +
 	"topicCountB\x16\n" +
-	"\x14_last_commit_time_ms\"\xb0\b\n" +
+	"\x14_last_commit_time_ms\"\xf6\b\n" +
 	"\x16DescribeQuorumResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12%\n" +
@@ -2542,9 +2679,14 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"process_id\x18\x1f \x01(\x06R\tprocessId\x12(\n" +
 	"\x06rivals\x18  \x03(\v2\x10.kvorum.v1.RivalR\x06rivals\x12\"\n" +
 	"\n" +
-	"yielded_to\x18! \x01(\x05H\x01R\tyieldedTo\x88\x01\x01B\x19\n" +
+	"yielded_to\x18! \x01(\x05H\x01R\tyieldedTo\x88\x01\x01\x12D\n" +
+	"\rsnapshot_copy\x18\" \x01(\v2\x1f.kvorum.v1.SnapshotCopyProgressR\fsnapshotCopyB\x19\n" +
 	"\x17_failures_tolerated_nowB\r\n" +
-	"\v_yielded_to\"j\n" +
+	"\v_yielded_to\"Z\n" +
+	"\x14SnapshotCopyProgress\x12!\n" +
+	"\fcopied_bytes\x18\x01 \x01(\x03R\vcopiedBytes\x12\x1f\n" +
+	"\vtotal_bytes\x18\x02 \x01(\x03R\n" +
+	"totalBytes\"j\n" +
 	"\x05Rival\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x05R\x06nodeId\x12\x1d\n" +
 	"\n" +
@@ -2557,14 +2699,16 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x11DISK_STATE_UNBORN\x10\x03\x12\x18\n" +
 	"\x14DISK_STATE_FORGOTTEN\x10\x04\x12\x15\n" +
 	"\x11DISK_STATE_CLONED\x10\x05\x12\x16\n" +
-	"\x12DISK_STATE_NO_ROOM\x10\x062\xbc\x04\n" +
-	"\rQuorumService\x12]\n" +
-	"\x0eDescribeQuorum\x12 .kvorum.v1.DescribeQuorumRequest\x1a!.kvorum.v1.DescribeQuorumResponse\"\x06\xda\xe2\x18\x02\b\x01\x12`\n" +
-	"\x0fDescribeCluster\x12!.kvorum.v1.DescribeClusterRequest\x1a\".kvorum.v1.DescribeClusterResponse\"\x06\xda\xe2\x18\x02\b\x01\x12M\n" +
-	"\bAddVoter\x12\x1a.kvorum.v1.AddVoterRequest\x1a\x1b.kvorum.v1.AddVoterResponse\"\b\xda\xe2\x18\x04\b\x02\x10\a\x12V\n" +
-	"\vRemoveVoter\x12\x1d.kvorum.v1.RemoveVoterRequest\x1a\x1e.kvorum.v1.RemoveVoterResponse\"\b\xda\xe2\x18\x04\b\x02\x10\a\x12V\n" +
-	"\vUpdateVoter\x12\x1d.kvorum.v1.UpdateVoterRequest\x1a\x1e.kvorum.v1.UpdateVoterResponse\"\b\xda\xe2\x18\x04\b\x02\x10\a\x12k\n" +
-	"\x12TransferLeadership\x12$.kvorum.v1.TransferLeadershipRequest\x1a%.kvorum.v1.TransferLeadershipResponse\"\b\xda\xe2\x18\x04\b\x02\x10\aB3\n" +
+	"\x12DISK_STATE_NO_ROOM\x10\x062\xd4\x04\n" +
+	"\rQuorumService\x12a\n" +
+	"\x0eDescribeQuorum\x12 .kvorum.v1.DescribeQuorumRequest\x1a!.kvorum.v1.DescribeQuorumResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x01\xe0\xe2\x18\x01\x12d\n" +
+	"\x0fDescribeCluster\x12!.kvorum.v1.DescribeClusterRequest\x1a\".kvorum.v1.DescribeClusterResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x01\xe0\xe2\x18\x01\x12Q\n" +
+	"\bAddVoter\x12\x1a.kvorum.v1.AddVoterRequest\x1a\x1b.kvorum.v1.AddVoterResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x04\x12Z\n" +
+	"\vRemoveVoter\x12\x1d.kvorum.v1.RemoveVoterRequest\x1a\x1e.kvorum.v1.RemoveVoterResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x04\x12Z\n" +
+	"\vUpdateVoter\x12\x1d.kvorum.v1.UpdateVoterRequest\x1a\x1e.kvorum.v1.UpdateVoterResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x04\x12o\n" +
+	"\x12TransferLeadership\x12$.kvorum.v1.TransferLeadershipRequest\x1a%.kvorum.v1.TransferLeadershipResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x04B3\n" +
 	"\tkvorum.v1B\x06QuorumZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
 var (
@@ -2580,7 +2724,7 @@ func file_kvorum_v1_quorum_proto_rawDescGZIP() []byte {
 }
 
 var file_kvorum_v1_quorum_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_kvorum_v1_quorum_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_kvorum_v1_quorum_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
 var file_kvorum_v1_quorum_proto_goTypes = []any{
 	(DiskState)(0),                             // 0: kvorum.v1.DiskState
 	(*QuorumVoter)(nil),                        // 1: kvorum.v1.QuorumVoter
@@ -2603,74 +2747,78 @@ var file_kvorum_v1_quorum_proto_goTypes = []any{
 	(*NodeSecurity)(nil),                       // 18: kvorum.v1.NodeSecurity
 	(*GenerationSummary)(nil),                  // 19: kvorum.v1.GenerationSummary
 	(*DescribeQuorumResponse)(nil),             // 20: kvorum.v1.DescribeQuorumResponse
-	(*Rival)(nil),                              // 21: kvorum.v1.Rival
-	(*DataPlaneStatus_RefusedBroker)(nil),      // 22: kvorum.v1.DataPlaneStatus.RefusedBroker
-	(*DataPlaneStatus_FillingNamespace)(nil),   // 23: kvorum.v1.DataPlaneStatus.FillingNamespace
-	(*DataPlaneStatus_DeclinedPartitions)(nil), // 24: kvorum.v1.DataPlaneStatus.DeclinedPartitions
-	(*DataPlaneStatus_UnservedPartition)(nil),  // 25: kvorum.v1.DataPlaneStatus.UnservedPartition
-	(*DataPlaneStatus_Service)(nil),            // 26: kvorum.v1.DataPlaneStatus.Service
-	(*DataPlaneStatus_Service_Partitions)(nil), // 27: kvorum.v1.DataPlaneStatus.Service.Partitions
-	(*DataPlaneStatus_Service_Moves)(nil),      // 28: kvorum.v1.DataPlaneStatus.Service.Moves
-	(*Endpoint)(nil),                           // 29: kvorum.v1.Endpoint
-	(*ResponseHeader)(nil),                     // 30: kvorum.v1.ResponseHeader
-	(PartitionOwner_State)(0),                  // 31: kvorum.v1.PartitionOwner.State
+	(*SnapshotCopyProgress)(nil),               // 21: kvorum.v1.SnapshotCopyProgress
+	(*Rival)(nil),                              // 22: kvorum.v1.Rival
+	(*DataPlaneStatus_RefusedBroker)(nil),      // 23: kvorum.v1.DataPlaneStatus.RefusedBroker
+	(*DataPlaneStatus_FillingNamespace)(nil),   // 24: kvorum.v1.DataPlaneStatus.FillingNamespace
+	(*DataPlaneStatus_FillingSession)(nil),     // 25: kvorum.v1.DataPlaneStatus.FillingSession
+	(*DataPlaneStatus_DeclinedPartitions)(nil), // 26: kvorum.v1.DataPlaneStatus.DeclinedPartitions
+	(*DataPlaneStatus_UnservedPartition)(nil),  // 27: kvorum.v1.DataPlaneStatus.UnservedPartition
+	(*DataPlaneStatus_Service)(nil),            // 28: kvorum.v1.DataPlaneStatus.Service
+	(*DataPlaneStatus_Service_Partitions)(nil), // 29: kvorum.v1.DataPlaneStatus.Service.Partitions
+	(*DataPlaneStatus_Service_Moves)(nil),      // 30: kvorum.v1.DataPlaneStatus.Service.Moves
+	(*Endpoint)(nil),                           // 31: kvorum.v1.Endpoint
+	(*ResponseHeader)(nil),                     // 32: kvorum.v1.ResponseHeader
+	(PartitionOwner_State)(0),                  // 33: kvorum.v1.PartitionOwner.State
 }
 var file_kvorum_v1_quorum_proto_depIdxs = []int32{
-	29, // 0: kvorum.v1.QuorumVoter.controller_endpoint:type_name -> kvorum.v1.Endpoint
+	31, // 0: kvorum.v1.QuorumVoter.controller_endpoint:type_name -> kvorum.v1.Endpoint
 	1,  // 1: kvorum.v1.QuorumView.voters:type_name -> kvorum.v1.QuorumVoter
 	1,  // 2: kvorum.v1.AddVoterRequest.voter:type_name -> kvorum.v1.QuorumVoter
-	30, // 3: kvorum.v1.AddVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	32, // 3: kvorum.v1.AddVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
 	2,  // 4: kvorum.v1.AddVoterResponse.quorum:type_name -> kvorum.v1.QuorumView
-	30, // 5: kvorum.v1.RemoveVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	32, // 5: kvorum.v1.RemoveVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
 	2,  // 6: kvorum.v1.RemoveVoterResponse.quorum:type_name -> kvorum.v1.QuorumView
 	1,  // 7: kvorum.v1.UpdateVoterRequest.voter:type_name -> kvorum.v1.QuorumVoter
-	30, // 8: kvorum.v1.UpdateVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	32, // 8: kvorum.v1.UpdateVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
 	2,  // 9: kvorum.v1.UpdateVoterResponse.quorum:type_name -> kvorum.v1.QuorumView
-	30, // 10: kvorum.v1.TransferLeadershipResponse.header:type_name -> kvorum.v1.ResponseHeader
+	32, // 10: kvorum.v1.TransferLeadershipResponse.header:type_name -> kvorum.v1.ResponseHeader
 	2,  // 11: kvorum.v1.TransferLeadershipResponse.quorum:type_name -> kvorum.v1.QuorumView
-	29, // 12: kvorum.v1.ControllerNode.controller_endpoint:type_name -> kvorum.v1.Endpoint
-	30, // 13: kvorum.v1.DescribeClusterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	31, // 12: kvorum.v1.ControllerNode.controller_endpoint:type_name -> kvorum.v1.Endpoint
+	32, // 13: kvorum.v1.DescribeClusterResponse.header:type_name -> kvorum.v1.ResponseHeader
 	12, // 14: kvorum.v1.DescribeClusterResponse.controllers:type_name -> kvorum.v1.ControllerNode
-	29, // 15: kvorum.v1.ReplicaStatus.controller_endpoint:type_name -> kvorum.v1.Endpoint
+	31, // 15: kvorum.v1.ReplicaStatus.controller_endpoint:type_name -> kvorum.v1.Endpoint
 	0,  // 16: kvorum.v1.ReplicaStatus.disk:type_name -> kvorum.v1.DiskState
 	16, // 17: kvorum.v1.ReplicaStatus.address_problem:type_name -> kvorum.v1.AddressProblem
-	22, // 18: kvorum.v1.DataPlaneStatus.refused_brokers:type_name -> kvorum.v1.DataPlaneStatus.RefusedBroker
-	23, // 19: kvorum.v1.DataPlaneStatus.filling_namespaces:type_name -> kvorum.v1.DataPlaneStatus.FillingNamespace
-	24, // 20: kvorum.v1.DataPlaneStatus.declined_partitions:type_name -> kvorum.v1.DataPlaneStatus.DeclinedPartitions
-	25, // 21: kvorum.v1.DataPlaneStatus.unserved_partitions:type_name -> kvorum.v1.DataPlaneStatus.UnservedPartition
-	26, // 22: kvorum.v1.DataPlaneStatus.services:type_name -> kvorum.v1.DataPlaneStatus.Service
-	30, // 23: kvorum.v1.DescribeQuorumResponse.header:type_name -> kvorum.v1.ResponseHeader
-	15, // 24: kvorum.v1.DescribeQuorumResponse.voters:type_name -> kvorum.v1.ReplicaStatus
-	15, // 25: kvorum.v1.DescribeQuorumResponse.observers:type_name -> kvorum.v1.ReplicaStatus
-	1,  // 26: kvorum.v1.DescribeQuorumResponse.committed_voters:type_name -> kvorum.v1.QuorumVoter
-	18, // 27: kvorum.v1.DescribeQuorumResponse.security:type_name -> kvorum.v1.NodeSecurity
-	17, // 28: kvorum.v1.DescribeQuorumResponse.data_plane:type_name -> kvorum.v1.DataPlaneStatus
-	19, // 29: kvorum.v1.DescribeQuorumResponse.generation_summary:type_name -> kvorum.v1.GenerationSummary
-	21, // 30: kvorum.v1.DescribeQuorumResponse.rivals:type_name -> kvorum.v1.Rival
-	31, // 31: kvorum.v1.DataPlaneStatus.UnservedPartition.state:type_name -> kvorum.v1.PartitionOwner.State
-	27, // 32: kvorum.v1.DataPlaneStatus.Service.unassigned:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
-	27, // 33: kvorum.v1.DataPlaneStatus.Service.parked_by_controller:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
-	27, // 34: kvorum.v1.DataPlaneStatus.Service.parked_by_operator:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
-	28, // 35: kvorum.v1.DataPlaneStatus.Service.moves:type_name -> kvorum.v1.DataPlaneStatus.Service.Moves
-	27, // 36: kvorum.v1.DataPlaneStatus.Service.oversized:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
-	27, // 37: kvorum.v1.DataPlaneStatus.Service.without_standby:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
-	14, // 38: kvorum.v1.QuorumService.DescribeQuorum:input_type -> kvorum.v1.DescribeQuorumRequest
-	11, // 39: kvorum.v1.QuorumService.DescribeCluster:input_type -> kvorum.v1.DescribeClusterRequest
-	3,  // 40: kvorum.v1.QuorumService.AddVoter:input_type -> kvorum.v1.AddVoterRequest
-	5,  // 41: kvorum.v1.QuorumService.RemoveVoter:input_type -> kvorum.v1.RemoveVoterRequest
-	7,  // 42: kvorum.v1.QuorumService.UpdateVoter:input_type -> kvorum.v1.UpdateVoterRequest
-	9,  // 43: kvorum.v1.QuorumService.TransferLeadership:input_type -> kvorum.v1.TransferLeadershipRequest
-	20, // 44: kvorum.v1.QuorumService.DescribeQuorum:output_type -> kvorum.v1.DescribeQuorumResponse
-	13, // 45: kvorum.v1.QuorumService.DescribeCluster:output_type -> kvorum.v1.DescribeClusterResponse
-	4,  // 46: kvorum.v1.QuorumService.AddVoter:output_type -> kvorum.v1.AddVoterResponse
-	6,  // 47: kvorum.v1.QuorumService.RemoveVoter:output_type -> kvorum.v1.RemoveVoterResponse
-	8,  // 48: kvorum.v1.QuorumService.UpdateVoter:output_type -> kvorum.v1.UpdateVoterResponse
-	10, // 49: kvorum.v1.QuorumService.TransferLeadership:output_type -> kvorum.v1.TransferLeadershipResponse
-	44, // [44:50] is the sub-list for method output_type
-	38, // [38:44] is the sub-list for method input_type
-	38, // [38:38] is the sub-list for extension type_name
-	38, // [38:38] is the sub-list for extension extendee
-	0,  // [0:38] is the sub-list for field type_name
+	23, // 18: kvorum.v1.DataPlaneStatus.refused_brokers:type_name -> kvorum.v1.DataPlaneStatus.RefusedBroker
+	24, // 19: kvorum.v1.DataPlaneStatus.filling_namespaces:type_name -> kvorum.v1.DataPlaneStatus.FillingNamespace
+	25, // 20: kvorum.v1.DataPlaneStatus.filling_sessions:type_name -> kvorum.v1.DataPlaneStatus.FillingSession
+	26, // 21: kvorum.v1.DataPlaneStatus.declined_partitions:type_name -> kvorum.v1.DataPlaneStatus.DeclinedPartitions
+	27, // 22: kvorum.v1.DataPlaneStatus.unserved_partitions:type_name -> kvorum.v1.DataPlaneStatus.UnservedPartition
+	28, // 23: kvorum.v1.DataPlaneStatus.services:type_name -> kvorum.v1.DataPlaneStatus.Service
+	32, // 24: kvorum.v1.DescribeQuorumResponse.header:type_name -> kvorum.v1.ResponseHeader
+	15, // 25: kvorum.v1.DescribeQuorumResponse.voters:type_name -> kvorum.v1.ReplicaStatus
+	15, // 26: kvorum.v1.DescribeQuorumResponse.observers:type_name -> kvorum.v1.ReplicaStatus
+	1,  // 27: kvorum.v1.DescribeQuorumResponse.committed_voters:type_name -> kvorum.v1.QuorumVoter
+	18, // 28: kvorum.v1.DescribeQuorumResponse.security:type_name -> kvorum.v1.NodeSecurity
+	17, // 29: kvorum.v1.DescribeQuorumResponse.data_plane:type_name -> kvorum.v1.DataPlaneStatus
+	19, // 30: kvorum.v1.DescribeQuorumResponse.generation_summary:type_name -> kvorum.v1.GenerationSummary
+	22, // 31: kvorum.v1.DescribeQuorumResponse.rivals:type_name -> kvorum.v1.Rival
+	21, // 32: kvorum.v1.DescribeQuorumResponse.snapshot_copy:type_name -> kvorum.v1.SnapshotCopyProgress
+	33, // 33: kvorum.v1.DataPlaneStatus.UnservedPartition.state:type_name -> kvorum.v1.PartitionOwner.State
+	29, // 34: kvorum.v1.DataPlaneStatus.Service.unassigned:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	29, // 35: kvorum.v1.DataPlaneStatus.Service.parked_by_controller:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	29, // 36: kvorum.v1.DataPlaneStatus.Service.parked_by_operator:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	30, // 37: kvorum.v1.DataPlaneStatus.Service.moves:type_name -> kvorum.v1.DataPlaneStatus.Service.Moves
+	29, // 38: kvorum.v1.DataPlaneStatus.Service.oversized:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	29, // 39: kvorum.v1.DataPlaneStatus.Service.without_standby:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	14, // 40: kvorum.v1.QuorumService.DescribeQuorum:input_type -> kvorum.v1.DescribeQuorumRequest
+	11, // 41: kvorum.v1.QuorumService.DescribeCluster:input_type -> kvorum.v1.DescribeClusterRequest
+	3,  // 42: kvorum.v1.QuorumService.AddVoter:input_type -> kvorum.v1.AddVoterRequest
+	5,  // 43: kvorum.v1.QuorumService.RemoveVoter:input_type -> kvorum.v1.RemoveVoterRequest
+	7,  // 44: kvorum.v1.QuorumService.UpdateVoter:input_type -> kvorum.v1.UpdateVoterRequest
+	9,  // 45: kvorum.v1.QuorumService.TransferLeadership:input_type -> kvorum.v1.TransferLeadershipRequest
+	20, // 46: kvorum.v1.QuorumService.DescribeQuorum:output_type -> kvorum.v1.DescribeQuorumResponse
+	13, // 47: kvorum.v1.QuorumService.DescribeCluster:output_type -> kvorum.v1.DescribeClusterResponse
+	4,  // 48: kvorum.v1.QuorumService.AddVoter:output_type -> kvorum.v1.AddVoterResponse
+	6,  // 49: kvorum.v1.QuorumService.RemoveVoter:output_type -> kvorum.v1.RemoveVoterResponse
+	8,  // 50: kvorum.v1.QuorumService.UpdateVoter:output_type -> kvorum.v1.UpdateVoterResponse
+	10, // 51: kvorum.v1.QuorumService.TransferLeadership:output_type -> kvorum.v1.TransferLeadershipResponse
+	46, // [46:52] is the sub-list for method output_type
+	40, // [40:46] is the sub-list for method input_type
+	40, // [40:40] is the sub-list for extension type_name
+	40, // [40:40] is the sub-list for extension extendee
+	0,  // [0:40] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_quorum_proto_init() }
@@ -2680,16 +2828,17 @@ func file_kvorum_v1_quorum_proto_init() {
 	}
 	file_kvorum_v1_access_proto_init()
 	file_kvorum_v1_common_proto_init()
+	file_kvorum_v1_retry_proto_init()
 	file_kvorum_v1_quorum_proto_msgTypes[18].OneofWrappers = []any{}
 	file_kvorum_v1_quorum_proto_msgTypes[19].OneofWrappers = []any{}
-	file_kvorum_v1_quorum_proto_msgTypes[22].OneofWrappers = []any{}
+	file_kvorum_v1_quorum_proto_msgTypes[23].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_quorum_proto_rawDesc), len(file_kvorum_v1_quorum_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   28,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -649,7 +649,7 @@ var File_kvorum_v1_quota_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_quota_proto_rawDesc = "" +
 	"\n" +
-	"\x15kvorum/v1/quota.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\"\xa4\x03\n" +
+	"\x15kvorum/v1/quota.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\x1a\x15kvorum/v1/retry.proto\"\xa4\x03\n" +
 	"\x18AlterClientQuotasRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12D\n" +
@@ -694,11 +694,11 @@ const file_kvorum_v1_quota_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\x01R\x05value\x1a~\n" +
 	"\x05Quota\x12.\n" +
 	"\x06entity\x18\x01 \x03(\v2\x16.kvorum.v1.QuotaEntityR\x06entity\x12E\n" +
-	"\x06values\x18\x02 \x03(\v2-.kvorum.v1.DescribeClientQuotasResponse.ValueR\x06values2\xeb\x01\n" +
-	"\fQuotaService\x12h\n" +
-	"\x11AlterClientQuotas\x12#.kvorum.v1.AlterClientQuotasRequest\x1a$.kvorum.v1.AlterClientQuotasResponse\"\b\xda\xe2\x18\x04\b\x02\x10\v\x12q\n" +
-	"\x14DescribeClientQuotas\x12&.kvorum.v1.DescribeClientQuotasRequest\x1a'.kvorum.v1.DescribeClientQuotasResponse\"\b\xda\xe2\x18\x04\b\x02\x10\n" +
-	"B<\n" +
+	"\x06values\x18\x02 \x03(\v2-.kvorum.v1.DescribeClientQuotasResponse.ValueR\x06values2\xf3\x01\n" +
+	"\fQuotaService\x12l\n" +
+	"\x11AlterClientQuotas\x12#.kvorum.v1.AlterClientQuotasRequest\x1a$.kvorum.v1.AlterClientQuotasResponse\"\f\xda\xe2\x18\x04\b\x02\x10\v\xe0\xe2\x18\x03\x12u\n" +
+	"\x14DescribeClientQuotas\x12&.kvorum.v1.DescribeClientQuotasRequest\x1a'.kvorum.v1.DescribeClientQuotasResponse\"\f\xda\xe2\x18\x04\b\x02\x10\n" +
+	"\xe0\xe2\x18\x01B<\n" +
 	"\tkvorum.v1B\x0fQuotaOuterClassZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
 var (
@@ -771,6 +771,7 @@ func file_kvorum_v1_quota_proto_init() {
 	file_kvorum_v1_access_proto_init()
 	file_kvorum_v1_common_proto_init()
 	file_kvorum_v1_record_proto_init()
+	file_kvorum_v1_retry_proto_init()
 	file_kvorum_v1_quota_proto_msgTypes[2].OneofWrappers = []any{
 		(*QuotaFilter_Name)(nil),
 		(*QuotaFilter_IsDefault)(nil),

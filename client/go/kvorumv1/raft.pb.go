@@ -979,6 +979,7 @@ type FetchRequest struct {
 	Disk          DiskState     `protobuf:"varint,11,opt,name=disk,proto3,enum=kvorum.v1.DiskState" json:"disk,omitempty"`           // the requester's own
 	KafkaProfile  *KafkaProfile `protobuf:"bytes,12,opt,name=kafka_profile,json=kafkaProfile,proto3" json:"kafka_profile,omitempty"` // set if the requester runs with Kafka's properties
 	AsksToVote    bool          `protobuf:"varint,13,opt,name=asks_to_vote,json=asksToVote,proto3" json:"asks_to_vote,omitempty"`    // as in KafkaProfile, for a requester that has none
+	Loading       bool          `protobuf:"varint,14,opt,name=loading,proto3" json:"loading,omitempty"`                              // as in ReplicaStatus
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1100,6 +1101,13 @@ func (x *FetchRequest) GetKafkaProfile() *KafkaProfile {
 func (x *FetchRequest) GetAsksToVote() bool {
 	if x != nil {
 		return x.AsksToVote
+	}
+	return false
+}
+
+func (x *FetchRequest) GetLoading() bool {
+	if x != nil {
+		return x.Loading
 	}
 	return false
 }
@@ -1789,7 +1797,7 @@ const file_kvorum_v1_raft_proto_rawDesc = "" +
 	"\x14preferred_candidates\x18\x03 \x03(\v2\x15.kvorum.v1.ReplicaKeyR\x13preferredCandidates\x12\x1a\n" +
 	"\btransfer\x18\x04 \x01(\bR\btransfer\"O\n" +
 	"\x16EndQuorumEpochResponse\x125\n" +
-	"\x06header\x18\x01 \x01(\v2\x1d.kvorum.v1.RaftResponseHeaderR\x06header\"\x95\x04\n" +
+	"\x06header\x18\x01 \x01(\v2\x1d.kvorum.v1.RaftResponseHeaderR\x06header\"\xaf\x04\n" +
 	"\fFetchRequest\x124\n" +
 	"\x06header\x18\x01 \x01(\v2\x1c.kvorum.v1.RaftRequestHeaderR\x06header\x120\n" +
 	"\x14current_leader_epoch\x18\x02 \x01(\x05R\x12currentLeaderEpoch\x12!\n" +
@@ -1805,7 +1813,8 @@ const file_kvorum_v1_raft_proto_rawDesc = "" +
 	"\x04disk\x18\v \x01(\x0e2\x14.kvorum.v1.DiskStateR\x04disk\x12<\n" +
 	"\rkafka_profile\x18\f \x01(\v2\x17.kvorum.v1.KafkaProfileR\fkafkaProfile\x12 \n" +
 	"\fasks_to_vote\x18\r \x01(\bR\n" +
-	"asksToVote\"\xa7\x01\n" +
+	"asksToVote\x12\x18\n" +
+	"\aloading\x18\x0e \x01(\bR\aloading\"\xa7\x01\n" +
 	"\fKafkaProfile\x12!\n" +
 	"\fdirectory_id\x18\x01 \x01(\fR\vdirectoryId\x12,\n" +
 	"\x12static_voters_hash\x18\x02 \x01(\x06R\x10staticVotersHash\x12 \n" +

@@ -702,7 +702,7 @@ var File_kvorum_v1_session_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_session_proto_rawDesc = "" +
 	"\n" +
-	"\x17kvorum/v1/session.proto\x12\tkvorum.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\"\xb5\x01\n" +
+	"\x17kvorum/v1/session.proto\x12\tkvorum.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x15kvorum/v1/retry.proto\"\xb5\x01\n" +
 	"\x12OpenSessionRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12+\n" +
@@ -760,15 +760,15 @@ const file_kvorum_v1_session_proto_rawDesc = "" +
 	"\x13AcquireLockResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12\x1f\n" +
 	"\vlock_number\x18\x02 \x01(\x03R\n" +
-	"lockNumber2\xd1\x03\n" +
-	"\x0eSessionService\x12X\n" +
-	"\vOpenSession\x12\x1d.kvorum.v1.OpenSessionRequest\x1a\x1e.kvorum.v1.OpenSessionResponse\"\n" +
-	"\xda\xe2\x18\x06\b\a\x10\x04\x18d\x12W\n" +
-	"\fRenewSession\x12\x1e.kvorum.v1.RenewSessionRequest\x1a\x1f.kvorum.v1.RenewSessionResponse\"\x06\xda\xe2\x18\x02\b\b\x12W\n" +
-	"\fCloseSession\x12\x1e.kvorum.v1.CloseSessionRequest\x1a\x1f.kvorum.v1.CloseSessionResponse\"\x06\xda\xe2\x18\x02\b\b\x12Y\n" +
-	"\fListSessions\x12\x1e.kvorum.v1.ListSessionsRequest\x1a\x1f.kvorum.v1.ListSessionsResponse\"\b\xda\xe2\x18\x04\b\x02\x10\b\x12X\n" +
-	"\vAcquireLock\x12\x1d.kvorum.v1.AcquireLockRequest\x1a\x1e.kvorum.v1.AcquireLockResponse\"\n" +
-	"\xda\xe2\x18\x06\b\x03\x10\x04\x18dB4\n" +
+	"lockNumber2\xe5\x03\n" +
+	"\x0eSessionService\x12\\\n" +
+	"\vOpenSession\x12\x1d.kvorum.v1.OpenSessionRequest\x1a\x1e.kvorum.v1.OpenSessionResponse\"\x0e\xda\xe2\x18\x06\b\a\x10\x04\x18d\xe0\xe2\x18\x03\x12[\n" +
+	"\fRenewSession\x12\x1e.kvorum.v1.RenewSessionRequest\x1a\x1f.kvorum.v1.RenewSessionResponse\"\n" +
+	"\xda\xe2\x18\x02\b\b\xe0\xe2\x18\x02\x12[\n" +
+	"\fCloseSession\x12\x1e.kvorum.v1.CloseSessionRequest\x1a\x1f.kvorum.v1.CloseSessionResponse\"\n" +
+	"\xda\xe2\x18\x02\b\b\xe0\xe2\x18\x03\x12]\n" +
+	"\fListSessions\x12\x1e.kvorum.v1.ListSessionsRequest\x1a\x1f.kvorum.v1.ListSessionsResponse\"\f\xda\xe2\x18\x04\b\x02\x10\b\xe0\xe2\x18\x01\x12\\\n" +
+	"\vAcquireLock\x12\x1d.kvorum.v1.AcquireLockRequest\x1a\x1e.kvorum.v1.AcquireLockResponse\"\x0e\xda\xe2\x18\x06\b\x03\x10\x04\x18d\xe0\xe2\x18\x02B4\n" +
 	"\tkvorum.v1B\aSessionZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
 var (
@@ -842,6 +842,7 @@ func file_kvorum_v1_session_proto_init() {
 	}
 	file_kvorum_v1_access_proto_init()
 	file_kvorum_v1_common_proto_init()
+	file_kvorum_v1_retry_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -3274,7 +3274,7 @@ var File_kvorum_v1_topic_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_topic_proto_rawDesc = "" +
 	"\n" +
-	"\x15kvorum/v1/topic.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\"X\n" +
+	"\x15kvorum/v1/topic.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\x1a\x15kvorum/v1/retry.proto\"X\n" +
 	"\x11ReplicaAssignment\x12'\n" +
 	"\x0fpartition_index\x18\x01 \x01(\x05R\x0epartitionIndex\x12\x1a\n" +
 	"\breplicas\x18\x02 \x03(\x05R\breplicas\"\xb6\x02\n" +
@@ -3545,23 +3545,20 @@ const file_kvorum_v1_topic_proto_rawDesc = "" +
 	"\fElectionType\x12\x1d\n" +
 	"\x19ELECTION_TYPE_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17ELECTION_TYPE_PREFERRED\x10\x01\x12\x19\n" +
-	"\x15ELECTION_TYPE_UNCLEAN\x10\x022\x95\b\n" +
-	"\fTopicService\x12]\n" +
-	"\fCreateTopics\x12\x1e.kvorum.v1.CreateTopicsRequest\x1a\x1f.kvorum.v1.CreateTopicsResponse\"\f\xda\xe2\x18\b\b\x03\x10\x05\x18\x02 \x01\x12]\n" +
-	"\fDeleteTopics\x12\x1e.kvorum.v1.DeleteTopicsRequest\x1a\x1f.kvorum.v1.DeleteTopicsResponse\"\f\xda\xe2\x18\b\b\x03\x10\x06\x18\x02 \x01\x12g\n" +
-	"\x10CreatePartitions\x12\".kvorum.v1.CreatePartitionsRequest\x1a#.kvorum.v1.CreatePartitionsResponse\"\n" +
-	"\xda\xe2\x18\x06\b\x03\x10\a\x18\x02\x12]\n" +
-	"\x0eAlterPartition\x12 .kvorum.v1.AlterPartitionRequest\x1a!.kvorum.v1.AlterPartitionResponse\"\x06\xda\xe2\x18\x02\b\x04\x12U\n" +
+	"\x15ELECTION_TYPE_UNCLEAN\x10\x022\xbd\b\n" +
+	"\fTopicService\x12a\n" +
+	"\fCreateTopics\x12\x1e.kvorum.v1.CreateTopicsRequest\x1a\x1f.kvorum.v1.CreateTopicsResponse\"\x10\xda\xe2\x18\b\b\x03\x10\x05\x18\x02 \x01\xe0\xe2\x18\x03\x12a\n" +
+	"\fDeleteTopics\x12\x1e.kvorum.v1.DeleteTopicsRequest\x1a\x1f.kvorum.v1.DeleteTopicsResponse\"\x10\xda\xe2\x18\b\b\x03\x10\x06\x18\x02 \x01\xe0\xe2\x18\x03\x12k\n" +
+	"\x10CreatePartitions\x12\".kvorum.v1.CreatePartitionsRequest\x1a#.kvorum.v1.CreatePartitionsResponse\"\x0e\xda\xe2\x18\x06\b\x03\x10\a\x18\x02\xe0\xe2\x18\x03\x12a\n" +
+	"\x0eAlterPartition\x12 .kvorum.v1.AlterPartitionRequest\x1a!.kvorum.v1.AlterPartitionResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x04\xe0\xe2\x18\x03\x12Y\n" +
 	"\n" +
-	"ListTopics\x12\x1c.kvorum.v1.ListTopicsRequest\x1a\x1d.kvorum.v1.ListTopicsResponse\"\n" +
-	"\xda\xe2\x18\x06\b\x03\x10\b\x18\x02\x12O\n" +
-	"\bGetTopic\x12\x1a.kvorum.v1.GetTopicRequest\x1a\x1b.kvorum.v1.GetTopicResponse\"\n" +
-	"\xda\xe2\x18\x06\b\x03\x10\b\x18\x02\x12Y\n" +
-	"\fElectLeaders\x12\x1e.kvorum.v1.ElectLeadersRequest\x1a\x1f.kvorum.v1.ElectLeadersResponse\"\b\xda\xe2\x18\x04\b\x02\x10\a\x12\x86\x01\n" +
-	"\x1bAlterPartitionReassignments\x12-.kvorum.v1.AlterPartitionReassignmentsRequest\x1a..kvorum.v1.AlterPartitionReassignmentsResponse\"\b\xda\xe2\x18\x04\b\x02\x10\a\x12\x83\x01\n" +
-	"\x1aListPartitionReassignments\x12,.kvorum.v1.ListPartitionReassignmentsRequest\x1a-.kvorum.v1.ListPartitionReassignmentsResponse\"\b\xda\xe2\x18\x04\b\x02\x10\b\x12m\n" +
-	"\x12DescribePartitions\x12$.kvorum.v1.DescribePartitionsRequest\x1a%.kvorum.v1.DescribePartitionsResponse\"\n" +
-	"\xda\xe2\x18\x06\b\x03\x10\b\x18\x02B2\n" +
+	"ListTopics\x12\x1c.kvorum.v1.ListTopicsRequest\x1a\x1d.kvorum.v1.ListTopicsResponse\"\x0e\xda\xe2\x18\x06\b\x03\x10\b\x18\x02\xe0\xe2\x18\x01\x12S\n" +
+	"\bGetTopic\x12\x1a.kvorum.v1.GetTopicRequest\x1a\x1b.kvorum.v1.GetTopicResponse\"\x0e\xda\xe2\x18\x06\b\x03\x10\b\x18\x02\xe0\xe2\x18\x01\x12]\n" +
+	"\fElectLeaders\x12\x1e.kvorum.v1.ElectLeadersRequest\x1a\x1f.kvorum.v1.ElectLeadersResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x03\x12\x8a\x01\n" +
+	"\x1bAlterPartitionReassignments\x12-.kvorum.v1.AlterPartitionReassignmentsRequest\x1a..kvorum.v1.AlterPartitionReassignmentsResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x03\x12\x87\x01\n" +
+	"\x1aListPartitionReassignments\x12,.kvorum.v1.ListPartitionReassignmentsRequest\x1a-.kvorum.v1.ListPartitionReassignmentsResponse\"\f\xda\xe2\x18\x04\b\x02\x10\b\xe0\xe2\x18\x01\x12q\n" +
+	"\x12DescribePartitions\x12$.kvorum.v1.DescribePartitionsRequest\x1a%.kvorum.v1.DescribePartitionsResponse\"\x0e\xda\xe2\x18\x06\b\x03\x10\b\x18\x02\xe0\xe2\x18\x01B2\n" +
 	"\tkvorum.v1B\x05TopicZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
 var (
@@ -3748,6 +3745,7 @@ func file_kvorum_v1_topic_proto_init() {
 	file_kvorum_v1_access_proto_init()
 	file_kvorum_v1_common_proto_init()
 	file_kvorum_v1_record_proto_init()
+	file_kvorum_v1_retry_proto_init()
 	file_kvorum_v1_topic_proto_msgTypes[6].OneofWrappers = []any{
 		(*TopicRef_Name)(nil),
 		(*TopicRef_TopicId)(nil),
