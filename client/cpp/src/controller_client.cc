@@ -25,6 +25,7 @@
 #include "kvorum/v1/producer_id.grpc.pb.h"
 #include "kvorum/v1/quorum.grpc.pb.h"
 #include "kvorum/v1/quota.grpc.pb.h"
+#include "kvorum/v1/retry.pb.h"
 #include "kvorum/v1/schema_lists.h"
 #include "kvorum/v1/session.grpc.pb.h"
 #include "kvorum/v1/topic.grpc.pb.h"
@@ -173,15 +174,34 @@ Attempt Batched(GetBatcher& batcher, const v1::GetEntryRequest& request,
   };
 }
 
-// Every method of the schema is a call of this client, but for two that stay open.
-struct EveryCall : ControllerClient {
-  void HoldSession();     // BrokerSession's
-  void DownloadBackup();  // kvorumctl's
-};
-#define KVORUM_HAS_CALL(service, method, call) \
-  static_assert(std::is_member_function_pointer_v<decltype(&EveryCall::call)>);
-KVORUM_CLIENT_METHODS(KVORUM_HAS_CALL)
-#undef KVORUM_HAS_CALL
+// Returns the retry rule that the schema declares for the method that takes `request`.
+CallKind FindCallKind(const google::protobuf::Descriptor& request) {
+  for (int i = 0; i < request.file()->service_count(); ++i) {
+    const google::protobuf::ServiceDescriptor& service = *request.file()->service(i);
+    for (int j = 0; j < service.method_count(); ++j) {
+      if (service.method(j)->input_type() != &request) {
+        continue;
+      }
+      switch (service.method(j)->options().GetExtension(v1::retry_rule)) {
+        case v1::RETRY_RULE_READ:
+          return CallKind::kRead;
+        case v1::RETRY_RULE_IDEMPOTENT:
+          return CallKind::kIdempotent;
+        case v1::RETRY_RULE_REQUEST_ID:
+          return CallKind::kOnce;
+        default:
+          return CallKind::kWrite;
+      }
+    }
+  }
+  return CallKind::kWrite;
+}
+
+template <typename Request>
+CallKind CallKindOf() {
+  static const CallKind kind = FindCallKind(*Request::descriptor());
+  return kind;
+}
 
 }  // namespace
 
@@ -195,7 +215,7 @@ ControllerClient::ControllerClient(std::shared_ptr<Endpoints> endpoints,
 template <typename Stub, typename Request, typename Response>
 Result<Response> ControllerClient::Call(grpc::Status (Stub::*method)(grpc::ClientContext*,
                                                                      const Request&, Response*),
-                                        CallKind kind, Request request, const CallOptions& call) {
+                                        Request request, const CallOptions& call) {
   if (request.cluster_id().empty()) {
     request.set_cluster_id(options_.cluster_id);
   }
@@ -203,14 +223,15 @@ Result<Response> ControllerClient::Call(grpc::Status (Stub::*method)(grpc::Clien
     return *std::move(fault);
   }
   CallPlan plan;
-  plan.kind = kind;
+  plan.kind = CallKindOf<Request>();
   plan.request_type = Request::descriptor();
   plan.deadline = TimePoint::Steady::now() + call.timeout.value_or(options_.timeout);
   plan.pinned_endpoint = call.endpoint;
   plan.prefers_leader = call.prefers_leader;
   if constexpr (HasRequestId<Request>) {
-    if (kind == CallKind::kWrite && !request.options().validate_only()) {
-      plan.kind = CallKind::kOnce;
+    if (request.options().validate_only()) {
+      plan.kind = CallKind::kRead;
+    } else if (plan.kind == CallKind::kOnce) {
       if (request.options().request_id().empty()) {
         request.mutable_options()->set_request_id(IdText(RandomUuidBytes()));
       }
@@ -224,6 +245,7 @@ Result<Response> ControllerClient::Call(grpc::Status (Stub::*method)(grpc::Clien
     plan.attempt_timeout = call.timeout.value_or(options_.timeout);  // a large one takes its time
   }
   plan.attempt_timeout = call.attempt_timeout.value_or(plan.attempt_timeout);
+  plan.attempt_timeout_grows = !call.attempt_timeout.has_value();
   if constexpr (IsRead<Request>) {
     if (options_.reads_own_writes && !request.options().has_min_position() &&
         request.options().consistency() == v1::CONSISTENCY_LOCAL) {
@@ -305,7 +327,7 @@ void ControllerClient::FollowPropagation(v1::AwaitAppliedRequest ask, TimePoint 
                                          TimePoint deadline, v1::Propagation& propagation) {
   *ask.mutable_position() = propagation.position();
   CallPlan plan;
-  plan.kind = CallKind::kRead;
+  plan.kind = CallKindOf<v1::AwaitAppliedRequest>();
   plan.request_type = v1::AwaitAppliedRequest::descriptor();
   plan.deadline = deadline;
   while (IsCutShort(propagation)) {
@@ -328,10 +350,13 @@ void ControllerClient::FollowPropagation(v1::AwaitAppliedRequest ask, TimePoint 
   }
 }
 
-Result<v1::CommitResponse> ControllerClient::Commit(v1::CommitRequest request,
-                                                    const CallOptions& call) {
-  return Call(&v1::MetadataService::Stub::Commit, CallKind::kWrite, std::move(request), call);
-}
+#define KVORUM_DEFINE_CALL(service, method, name)                                \
+  Result<v1::name##Response> ControllerClient::name(v1::name##Request request,   \
+                                                    const CallOptions& call) {   \
+    return Call(&v1::service::Stub::method, std::move(request), call);           \
+  }
+KVORUM_PLAIN_CALLS(KVORUM_DEFINE_CALL)
+#undef KVORUM_DEFINE_CALL
 
 Result<v1::AwaitAppliedResponse> ControllerClient::AwaitApplied(v1::AwaitAppliedRequest request,
                                                                 const CallOptions& call) {
@@ -343,7 +368,7 @@ Result<v1::AwaitAppliedResponse> ControllerClient::AwaitApplied(v1::AwaitApplied
   }
   const std::chrono::milliseconds timeout = call.timeout.value_or(options_.timeout);
   CallPlan plan;
-  plan.kind = CallKind::kRead;
+  plan.kind = CallKindOf<v1::AwaitAppliedRequest>();
   plan.request_type = v1::AwaitAppliedRequest::descriptor();
   plan.deadline = TimePoint::Steady::now() + timeout;
   plan.attempt_timeout = timeout;
@@ -360,26 +385,11 @@ Result<v1::AwaitAppliedResponse> ControllerClient::AwaitApplied(v1::AwaitApplied
   return response;
 }
 
-Result<v1::PutEntryResponse> ControllerClient::PutEntry(v1::PutEntryRequest request,
-                                                        const CallOptions& call) {
-  return Call(&v1::EntryService::Stub::Put, CallKind::kWrite, std::move(request), call);
-}
-
-Result<v1::GetEntryResponse> ControllerClient::GetEntry(v1::GetEntryRequest request,
-                                                        const CallOptions& call) {
-  return Call(&v1::EntryService::Stub::Get, CallKind::kRead, std::move(request), call);
-}
-
-Result<v1::DeleteEntryResponse> ControllerClient::DeleteEntry(v1::DeleteEntryRequest request,
-                                                              const CallOptions& call) {
-  return Call(&v1::EntryService::Stub::Delete, CallKind::kWrite, std::move(request), call);
-}
-
 Result<v1::ListEntriesResponse> ControllerClient::ListEntries(v1::ListEntriesRequest request,
                                                               const CallOptions& call) {
   const bool has_selection = request.has_selection();
   Result<v1::ListEntriesResponse> page =
-      Call(&v1::EntryService::Stub::List, CallKind::kRead, std::move(request), call);
+      Call(&v1::EntryService::Stub::List, std::move(request), call);
   if (page.ok() && has_selection && !page->has_selection()) {
     CallError error = LocalError(
         grpc::StatusCode::FAILED_PRECONDITION,
@@ -389,324 +399,6 @@ Result<v1::ListEntriesResponse> ControllerClient::ListEntries(v1::ListEntriesReq
     return error;
   }
   return page;
-}
-
-Result<v1::GetEntriesResponse> ControllerClient::GetEntries(v1::GetEntriesRequest request,
-                                                            const CallOptions& call) {
-  return Call(&v1::EntryService::Stub::GetMany, CallKind::kRead, std::move(request), call);
-}
-
-Result<v1::PutExpiringEntryResponse> ControllerClient::PutExpiringEntry(
-    v1::PutExpiringEntryRequest request, const CallOptions& call) {
-  return Call(&v1::EntryService::Stub::PutExpiring, CallKind::kWrite, std::move(request), call);
-}
-
-Result<v1::UpdateEntryResponse> ControllerClient::UpdateEntry(v1::UpdateEntryRequest request,
-                                                              const CallOptions& call) {
-  return Call(&v1::EntryService::Stub::Update, CallKind::kWrite, std::move(request), call);
-}
-
-Result<v1::DeleteEntriesResponse> ControllerClient::DeleteEntries(v1::DeleteEntriesRequest request,
-                                                                  const CallOptions& call) {
-  return Call(&v1::EntryService::Stub::DeleteMany, CallKind::kWrite, std::move(request), call);
-}
-
-Result<v1::AlterEntryLimitsResponse> ControllerClient::AlterEntryLimits(
-    v1::AlterEntryLimitsRequest request, const CallOptions& call) {
-  return Call(&v1::EntryService::Stub::AlterLimits, CallKind::kWrite, std::move(request), call);
-}
-
-Result<v1::OpenSessionResponse> ControllerClient::OpenSession(v1::OpenSessionRequest request,
-                                                              const CallOptions& call) {
-  return Call(&v1::SessionService::Stub::OpenSession, CallKind::kWrite, std::move(request), call);
-}
-
-Result<v1::RenewSessionResponse> ControllerClient::RenewSession(v1::RenewSessionRequest request,
-                                                                const CallOptions& call) {
-  return Call(&v1::SessionService::Stub::RenewSession, CallKind::kIdempotent, std::move(request),
-              call);
-}
-
-Result<v1::CloseSessionResponse> ControllerClient::CloseSession(v1::CloseSessionRequest request,
-                                                                const CallOptions& call) {
-  return Call(&v1::SessionService::Stub::CloseSession, CallKind::kWrite, std::move(request), call);
-}
-
-Result<v1::ListSessionsResponse> ControllerClient::ListSessions(v1::ListSessionsRequest request,
-                                                                const CallOptions& call) {
-  return Call(&v1::SessionService::Stub::ListSessions, CallKind::kRead, std::move(request), call);
-}
-
-Result<v1::AcquireLockResponse> ControllerClient::AcquireLock(v1::AcquireLockRequest request,
-                                                              const CallOptions& call) {
-  return Call(&v1::SessionService::Stub::AcquireLock, CallKind::kIdempotent, std::move(request),
-              call);
-}
-
-Result<v1::CreateTopicsResponse> ControllerClient::CreateTopics(v1::CreateTopicsRequest request,
-                                                                const CallOptions& call) {
-  return Call(&v1::TopicService::Stub::CreateTopics, CallKind::kWrite, std::move(request), call);
-}
-
-Result<v1::DeleteTopicsResponse> ControllerClient::DeleteTopics(v1::DeleteTopicsRequest request,
-                                                                const CallOptions& call) {
-  return Call(&v1::TopicService::Stub::DeleteTopics, CallKind::kWrite, std::move(request), call);
-}
-
-Result<v1::CreatePartitionsResponse> ControllerClient::CreatePartitions(
-    v1::CreatePartitionsRequest request, const CallOptions& call) {
-  return Call(&v1::TopicService::Stub::CreatePartitions, CallKind::kWrite, std::move(request),
-              call);
-}
-
-Result<v1::AlterPartitionResponse> ControllerClient::AlterPartition(
-    v1::AlterPartitionRequest request, const CallOptions& call) {
-  return Call(&v1::TopicService::Stub::AlterPartition, CallKind::kWrite, std::move(request), call);
-}
-
-Result<v1::ListTopicsResponse> ControllerClient::ListTopics(v1::ListTopicsRequest request,
-                                                            const CallOptions& call) {
-  return Call(&v1::TopicService::Stub::ListTopics, CallKind::kRead, std::move(request), call);
-}
-
-Result<v1::GetTopicResponse> ControllerClient::GetTopic(v1::GetTopicRequest request,
-                                                        const CallOptions& call) {
-  return Call(&v1::TopicService::Stub::GetTopic, CallKind::kRead, std::move(request), call);
-}
-
-Result<v1::AlterConfigsResponse> ControllerClient::AlterConfigs(v1::AlterConfigsRequest request,
-                                                                const CallOptions& call) {
-  return Call(&v1::ConfigService::Stub::AlterConfigs, CallKind::kWrite, std::move(request), call);
-}
-
-Result<v1::DescribeConfigsResponse> ControllerClient::DescribeConfigs(
-    v1::DescribeConfigsRequest request, const CallOptions& call) {
-  return Call(&v1::ConfigService::Stub::DescribeConfigs, CallKind::kRead, std::move(request), call);
-}
-
-Result<v1::AlterClientQuotasResponse> ControllerClient::AlterClientQuotas(
-    v1::AlterClientQuotasRequest request, const CallOptions& call) {
-  return Call(&v1::QuotaService::Stub::AlterClientQuotas, CallKind::kWrite, std::move(request),
-              call);
-}
-
-Result<v1::DescribeClientQuotasResponse> ControllerClient::DescribeClientQuotas(
-    v1::DescribeClientQuotasRequest request, const CallOptions& call) {
-  return Call(&v1::QuotaService::Stub::DescribeClientQuotas, CallKind::kRead, std::move(request),
-              call);
-}
-
-Result<v1::CreateAclsResponse> ControllerClient::CreateAcls(v1::CreateAclsRequest request,
-                                                            const CallOptions& call) {
-  return Call(&v1::AclService::Stub::CreateAcls, CallKind::kIdempotent, std::move(request), call);
-}
-
-Result<v1::DeleteAclsResponse> ControllerClient::DeleteAcls(v1::DeleteAclsRequest request,
-                                                            const CallOptions& call) {
-  return Call(&v1::AclService::Stub::DeleteAcls, CallKind::kWrite, std::move(request), call);
-}
-
-Result<v1::DescribeAclsResponse> ControllerClient::DescribeAcls(v1::DescribeAclsRequest request,
-                                                                const CallOptions& call) {
-  return Call(&v1::AclService::Stub::DescribeAcls, CallKind::kRead, std::move(request), call);
-}
-
-Result<v1::BlockPrincipalResponse> ControllerClient::BlockPrincipal(
-    v1::BlockPrincipalRequest request, const CallOptions& call) {
-  return Call(&v1::AclService::Stub::BlockPrincipal, CallKind::kWrite, std::move(request), call);
-}
-
-Result<v1::UnblockPrincipalResponse> ControllerClient::UnblockPrincipal(
-    v1::UnblockPrincipalRequest request, const CallOptions& call) {
-  return Call(&v1::AclService::Stub::UnblockPrincipal, CallKind::kWrite, std::move(request), call);
-}
-
-Result<v1::ListBlocksResponse> ControllerClient::ListBlocks(v1::ListBlocksRequest request,
-                                                            const CallOptions& call) {
-  return Call(&v1::AclService::Stub::ListBlocks, CallKind::kRead, std::move(request), call);
-}
-
-Result<v1::AlterUserScramCredentialsResponse> ControllerClient::AlterUserScramCredentials(
-    v1::AlterUserScramCredentialsRequest request, const CallOptions& call) {
-  return Call(&v1::CredentialService::Stub::AlterUserScramCredentials, CallKind::kWrite,
-              std::move(request), call);
-}
-
-Result<v1::DescribeUserScramCredentialsResponse> ControllerClient::DescribeUserScramCredentials(
-    v1::DescribeUserScramCredentialsRequest request, const CallOptions& call) {
-  return Call(&v1::CredentialService::Stub::DescribeUserScramCredentials, CallKind::kRead,
-              std::move(request), call);
-}
-
-Result<v1::UpdateFeaturesResponse> ControllerClient::UpdateFeatures(
-    v1::UpdateFeaturesRequest request, const CallOptions& call) {
-  return Call(&v1::FeatureService::Stub::UpdateFeatures, CallKind::kWrite, std::move(request),
-              call);
-}
-
-Result<v1::DescribeFeaturesResponse> ControllerClient::DescribeFeatures(
-    v1::DescribeFeaturesRequest request, const CallOptions& call) {
-  return Call(&v1::FeatureService::Stub::DescribeFeatures, CallKind::kRead, std::move(request),
-              call);
-}
-
-Result<v1::AlterBalanceResponse> ControllerClient::AlterBalance(v1::AlterBalanceRequest request,
-                                                                const CallOptions& call) {
-  return Call(&v1::BalanceService::Stub::AlterBalance, CallKind::kWrite, std::move(request), call);
-}
-
-Result<v1::DescribeBalanceResponse> ControllerClient::DescribeBalance(
-    v1::DescribeBalanceRequest request, const CallOptions& call) {
-  return Call(&v1::BalanceService::Stub::DescribeBalance, CallKind::kRead, std::move(request),
-              call);
-}
-
-Result<v1::CheckStopResponse> ControllerClient::CheckStop(v1::CheckStopRequest request,
-                                                          const CallOptions& call) {
-  return Call(&v1::BalanceService::Stub::CheckStop, CallKind::kRead, std::move(request), call);
-}
-
-Result<v1::ReportSizesResponse> ControllerClient::ReportSizes(v1::ReportSizesRequest request,
-                                                              const CallOptions& call) {
-  return Call(&v1::BalanceService::Stub::ReportSizes, CallKind::kIdempotent, std::move(request),
-              call);
-}
-
-Result<v1::SetPolicyResponse> ControllerClient::SetPolicy(v1::SetPolicyRequest request,
-                                                          const CallOptions& call) {
-  return Call(&v1::PolicyService::Stub::SetPolicy, CallKind::kWrite, std::move(request), call);
-}
-
-Result<v1::DeletePolicyResponse> ControllerClient::DeletePolicy(v1::DeletePolicyRequest request,
-                                                                const CallOptions& call) {
-  return Call(&v1::PolicyService::Stub::DeletePolicy, CallKind::kWrite, std::move(request), call);
-}
-
-Result<v1::ListPoliciesResponse> ControllerClient::ListPolicies(v1::ListPoliciesRequest request,
-                                                                const CallOptions& call) {
-  return Call(&v1::PolicyService::Stub::ListPolicies, CallKind::kRead, std::move(request), call);
-}
-
-Result<v1::CheckPoliciesResponse> ControllerClient::CheckPolicies(v1::CheckPoliciesRequest request,
-                                                                  const CallOptions& call) {
-  return Call(&v1::PolicyService::Stub::CheckPolicies, CallKind::kRead, std::move(request), call);
-}
-
-Result<v1::EnableKafkaResponse> ControllerClient::EnableKafka(v1::EnableKafkaRequest request,
-                                                              const CallOptions& call) {
-  return Call(&v1::KafkaService::Stub::EnableKafka, CallKind::kWrite, std::move(request), call);
-}
-
-Result<v1::ResumeKafkaResponse> ControllerClient::ResumeKafka(v1::ResumeKafkaRequest request,
-                                                              const CallOptions& call) {
-  return Call(&v1::KafkaService::Stub::ResumeKafka, CallKind::kIdempotent, std::move(request),
-              call);
-}
-
-Result<v1::HandBackResponse> ControllerClient::HandBack(v1::HandBackRequest request,
-                                                        const CallOptions& call) {
-  return Call(&v1::KafkaService::Stub::HandBack, CallKind::kIdempotent, std::move(request), call);
-}
-
-Result<v1::AssignReplicasToDirsResponse> ControllerClient::AssignReplicasToDirs(
-    v1::AssignReplicasToDirsRequest request, const CallOptions& call) {
-  return Call(&v1::KafkaService::Stub::AssignReplicasToDirs, CallKind::kIdempotent,
-              std::move(request), call);
-}
-
-Result<v1::DescribeKafkaResponse> ControllerClient::DescribeKafka(v1::DescribeKafkaRequest request,
-                                                                  const CallOptions& call) {
-  return Call(&v1::KafkaService::Stub::DescribeKafka, CallKind::kRead, std::move(request), call);
-}
-
-Result<v1::AllocateProducerIdsResponse> ControllerClient::AllocateProducerIds(
-    v1::AllocateProducerIdsRequest request, const CallOptions& call) {
-  return Call(&v1::ProducerIdService::Stub::AllocateProducerIds, CallKind::kIdempotent,
-              std::move(request), call);
-}
-
-Result<v1::ListEntryNamespacesResponse> ControllerClient::ListEntryNamespaces(
-    v1::ListEntryNamespacesRequest request, const CallOptions& call) {
-  return Call(&v1::EntryService::Stub::ListNamespaces, CallKind::kRead, std::move(request), call);
-}
-
-Result<v1::ElectLeadersResponse> ControllerClient::ElectLeaders(v1::ElectLeadersRequest request,
-                                                                const CallOptions& call) {
-  return Call(&v1::TopicService::Stub::ElectLeaders, CallKind::kWrite, std::move(request), call);
-}
-
-Result<v1::AlterPartitionReassignmentsResponse> ControllerClient::AlterPartitionReassignments(
-    v1::AlterPartitionReassignmentsRequest request, const CallOptions& call) {
-  return Call(&v1::TopicService::Stub::AlterPartitionReassignments, CallKind::kWrite,
-              std::move(request), call);
-}
-
-Result<v1::ListPartitionReassignmentsResponse> ControllerClient::ListPartitionReassignments(
-    v1::ListPartitionReassignmentsRequest request, const CallOptions& call) {
-  return Call(&v1::TopicService::Stub::ListPartitionReassignments, CallKind::kRead,
-              std::move(request), call);
-}
-
-Result<v1::DescribePartitionsResponse> ControllerClient::DescribePartitions(
-    v1::DescribePartitionsRequest request, const CallOptions& call) {
-  return Call(&v1::TopicService::Stub::DescribePartitions, CallKind::kRead, std::move(request),
-              call);
-}
-
-Result<v1::DrainBrokerResponse> ControllerClient::DrainBroker(v1::DrainBrokerRequest request,
-                                                              const CallOptions& call) {
-  return Call(&v1::BrokerService::Stub::DrainBroker, CallKind::kIdempotent, std::move(request),
-              call);
-}
-
-Result<v1::UndrainBrokerResponse> ControllerClient::UndrainBroker(v1::UndrainBrokerRequest request,
-                                                                  const CallOptions& call) {
-  return Call(&v1::BrokerService::Stub::UndrainBroker, CallKind::kIdempotent, std::move(request),
-              call);
-}
-
-Result<v1::GetBrokerResponse> ControllerClient::GetBroker(v1::GetBrokerRequest request,
-                                                          const CallOptions& call) {
-  return Call(&v1::BrokerService::Stub::GetBroker, CallKind::kRead, std::move(request), call);
-}
-
-Result<v1::ClaimPartitionsResponse> ControllerClient::ClaimPartitions(
-    v1::ClaimPartitionsRequest request, const CallOptions& call) {
-  return Call(&v1::BrokerService::Stub::ClaimPartitions, CallKind::kIdempotent, std::move(request),
-              call);
-}
-
-Result<v1::RegisterBrokerResponse> ControllerClient::RegisterBroker(
-    v1::RegisterBrokerRequest request, const CallOptions& call) {
-  return Call(&v1::BrokerService::Stub::RegisterBroker, CallKind::kIdempotent, std::move(request),
-              call);
-}
-
-Result<v1::HeartbeatResponse> ControllerClient::Heartbeat(v1::HeartbeatRequest request,
-                                                          const CallOptions& call) {
-  return Call(&v1::BrokerService::Stub::Heartbeat, CallKind::kIdempotent, std::move(request), call);
-}
-
-Result<v1::AcknowledgeMetadataResponse> ControllerClient::AcknowledgeMetadata(
-    v1::AcknowledgeMetadataRequest request, const CallOptions& call) {
-  return Call(&v1::BrokerService::Stub::AcknowledgeMetadata, CallKind::kIdempotent,
-              std::move(request), call);
-}
-
-Result<v1::UnregisterBrokerResponse> ControllerClient::UnregisterBroker(
-    v1::UnregisterBrokerRequest request, const CallOptions& call) {
-  return Call(&v1::BrokerService::Stub::UnregisterBroker, CallKind::kWrite, std::move(request),
-              call);
-}
-
-Result<v1::ListBrokersResponse> ControllerClient::ListBrokers(v1::ListBrokersRequest request,
-                                                              const CallOptions& call) {
-  return Call(&v1::BrokerService::Stub::ListBrokers, CallKind::kRead, std::move(request), call);
-}
-
-Result<v1::DescribeQuorumResponse> ControllerClient::DescribeQuorum(
-    v1::DescribeQuorumRequest request, const CallOptions& call) {
-  return Call(&v1::QuorumService::Stub::DescribeQuorum, CallKind::kRead, std::move(request), call);
 }
 
 Result<v1::DescribeQuorumResponse> ControllerClient::DescribeQuorumOfLeader(
@@ -741,56 +433,6 @@ Result<v1::DescribeQuorumResponse> ControllerClient::DescribeQuorumOfLeader(
     }
   }
   return answer;
-}
-
-Result<v1::DescribeClusterResponse> ControllerClient::DescribeCluster(
-    v1::DescribeClusterRequest request, const CallOptions& call) {
-  return Call(&v1::QuorumService::Stub::DescribeCluster, CallKind::kRead, std::move(request), call);
-}
-
-Result<v1::AddVoterResponse> ControllerClient::AddVoter(v1::AddVoterRequest request,
-                                                        const CallOptions& call) {
-  return Call(&v1::QuorumService::Stub::AddVoter, CallKind::kWrite, std::move(request), call);
-}
-
-Result<v1::RemoveVoterResponse> ControllerClient::RemoveVoter(v1::RemoveVoterRequest request,
-                                                              const CallOptions& call) {
-  return Call(&v1::QuorumService::Stub::RemoveVoter, CallKind::kWrite, std::move(request), call);
-}
-
-Result<v1::UpdateVoterResponse> ControllerClient::UpdateVoter(v1::UpdateVoterRequest request,
-                                                              const CallOptions& call) {
-  return Call(&v1::QuorumService::Stub::UpdateVoter, CallKind::kWrite, std::move(request), call);
-}
-
-Result<v1::TransferLeadershipResponse> ControllerClient::TransferLeadership(
-    v1::TransferLeadershipRequest request, const CallOptions& call) {
-  return Call(&v1::QuorumService::Stub::TransferLeadership, CallKind::kWrite, std::move(request),
-              call);
-}
-
-Result<v1::TriggerSnapshotResponse> ControllerClient::TriggerSnapshot(
-    v1::TriggerSnapshotRequest request, const CallOptions& call) {
-  return Call(&v1::MaintenanceService::Stub::TriggerSnapshot, CallKind::kIdempotent,
-              std::move(request), call);
-}
-
-Result<v1::DigestMetadataResponse> ControllerClient::DigestMetadata(
-    v1::DigestMetadataRequest request, const CallOptions& call) {
-  return Call(&v1::MaintenanceService::Stub::DigestMetadata, CallKind::kRead, std::move(request),
-              call);
-}
-
-Result<v1::FindPositionResponse> ControllerClient::FindPosition(v1::FindPositionRequest request,
-                                                                const CallOptions& call) {
-  return Call(&v1::MaintenanceService::Stub::FindPosition, CallKind::kRead, std::move(request),
-              call);
-}
-
-Result<v1::ListCommitsResponse> ControllerClient::ListCommits(v1::ListCommitsRequest request,
-                                                              const CallOptions& call) {
-  return Call(&v1::MaintenanceService::Stub::ListCommits, CallKind::kRead, std::move(request),
-              call);
 }
 
 }  // namespace kvorum::client

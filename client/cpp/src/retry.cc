@@ -34,6 +34,7 @@ class CallLoop {
         attempt_(attempt),
         last_retry_(plan.deadline - std::min(kRetryReserve, (plan.deadline - Clock::now()) / 10)),
         free_moves_(MaxFreeMoves()),
+        attempt_timeout_(plan.attempt_timeout),
         first_lost_(plan.first_attempt),
         forwards_(plan.pinned_endpoint.empty() && endpoints.HasOneAddress()) {}
 
@@ -89,6 +90,9 @@ class CallLoop {
     if (error.outcome == Outcome::kUnknown && !first_lost_.has_value()) {
       first_lost_ = start;
     }
+    if (IsTimeout(error) && plan_.attempt_timeout_grows && AttemptEnd(start) < plan_.deadline) {
+      attempt_timeout_ *= 2;
+    }
     if (error.from_server()) {
       endpoints_.OnAnswer(endpoint, error.node_id);
     } else if (IsTimeout(error)) {
@@ -113,10 +117,10 @@ class CallLoop {
   }
 
   TimePoint AttemptEnd(TimePoint start) const {
-    if (plan_.kind == CallKind::kWrite || plan_.attempt_timeout >= plan_.deadline - start) {
+    if (plan_.kind == CallKind::kWrite || attempt_timeout_ >= plan_.deadline - start) {
       return plan_.deadline;
     }
-    return start + plan_.attempt_timeout;
+    return start + attempt_timeout_;
   }
 
   grpc::Status Send(const std::shared_ptr<grpc::Channel>& channel, TimePoint end) {
@@ -187,6 +191,7 @@ class CallLoop {
   std::optional<Backoff> backoff_;  // created on demand, because its seed costs a system call
   const TimePoint last_retry_;      // no retry starts later
   size_t free_moves_;
+  milliseconds attempt_timeout_;
   std::optional<TimePoint> first_lost_;  // the start of the first attempt with an unknown outcome
   bool forwards_;  // there is only one address, or a follower has refused the call
   int ages_sent_ = 0;

@@ -56,7 +56,7 @@ class WritePipeline::Stream {
     });
     waiters_.erase(tag);
     if (!is_in_time) {
-      Retire();
+      Retire();  // the leader may hang
       return NoAnswerInTime();
     }
     if (!waiter->result.has_value()) {
@@ -86,10 +86,10 @@ class WritePipeline::Stream {
     std::condition_variable wake;
   };
 
-  // Takes no more writes, because the leader may hang. Those that were sent keep waiting until
-  // their own deadlines. REQUIRES: mutex_ held.
+  // Takes no more writes. Those that were sent keep waiting until their own deadlines. If the call
+  // has never responded, batching pauses. REQUIRES: mutex_ held.
   void Retire() {
-    if (!has_responded_ && Steady::now() - start_ >= kMaxFirstResponseTime) {
+    if (!has_responded_) {
       batcher_.Pause();
     }
     is_closed_ = true;
@@ -139,8 +139,14 @@ class WritePipeline::Stream {
       is_sender_idle_ = !is_closed_ && unsent() == waiters_.end();
       return !is_sender_idle_;
     };
-    if (!has_work_.wait_for(lock, kMaxIdleTime, has_work)) {
-      is_closed_ = true;
+    const auto idle_end = Steady::now() + kMaxIdleTime;
+    const auto response_end = start_ + kMaxFirstResponseTime;
+    if (!has_responded_) {
+      has_work_.wait_until(lock, response_end, has_work);
+    }
+    const bool is_held_back = !has_responded_ && Steady::now() >= response_end;
+    if (is_held_back || !has_work_.wait_until(lock, idle_end, has_work)) {
+      Retire();
     }
     if (!is_closed_) {
       lock.unlock();

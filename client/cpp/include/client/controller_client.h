@@ -53,7 +53,8 @@ struct ControllerClientOptions {
 struct CallOptions {
   std::optional<std::chrono::milliseconds> timeout;  // absent: the client's
   std::string endpoint;  // set: ask this node only, once, wherever the leader is
-  // How long one controller may take before another is tried. Absent: the default of the method.
+  // How long one controller may take before another is tried. Absent: the default of the method,
+  // which doubles after each timeout.
   std::optional<std::chrono::milliseconds> attempt_timeout = std::nullopt;
   // Asks a follower to forward a read that it could answer. It still answers if forwarding is off.
   bool prefers_leader = false;
@@ -250,7 +251,7 @@ class ControllerClient {
   template <typename Stub, typename Request, typename Response>
   Result<Response> Call(grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&,
                                                      Response*),
-                        CallKind kind, Request request, const CallOptions& call);
+                        Request request, const CallOptions& call);
 
   // One round of retries; `endpoint` is the one that answered.
   template <typename Stub, typename Request, typename Response>

@@ -70,6 +70,8 @@ struct CallPlan {
   bool prefers_leader = false;  // see CallOptions
   // Identifies the method. If it is null, a proxy's refusal is never retried.
   const google::protobuf::Descriptor* request_type = nullptr;
+  // Doubles `attempt_timeout` after each timeout, so that a large message can cross a slow link.
+  bool attempt_timeout_grows = true;
 };
 
 using Attempt =
