@@ -84,11 +84,14 @@ func (g *gate) leave() { g.calls.Add(-1) }
 
 func (g *gate) noteRefusal() { g.refusedUntil.Store(int64(time.Since(processStart) + refusalMemory)) }
 
+// gates outlive a connection that is replaced.
+type gates struct{ writes, gets gate }
+
 // batcher combines the concurrent calls on one connection.
 type batcher struct {
-	conn         *grpc.ClientConn
-	writes, gets gate
-	lastTag      atomic.Uint64
+	conn *connection
+	*gates
+	lastTag atomic.Uint64
 
 	mu        sync.Mutex
 	pipeline  *pipeline // nil before the first batched write

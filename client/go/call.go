@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"path"
-	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/google/uuid"
@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
 
 	v1 "kvorum.invalid/kvorum.git/client/go/kvorumv1"
 )
@@ -25,15 +26,24 @@ const (
 	retryReserve = 100 * time.Millisecond
 )
 
-var (
-	// These methods are repeated only if they were certainly not executed.
-	unrepeatableMethods = []string{
-		"AddVoter", "RemoveVoter", "UpdateVoter", "TransferLeadership", "Initialize", "Restore", "Join", "Birth"}
-	// These writes need no request id.
-	idempotentMethods = []string{
-		"AcquireLock", "AllocateProducerIds", "AssignReplicasToDirs", "BlockPrincipal", "ClaimPartitions",
-		"CreateAcls", "DrainBroker", "HandBack", "RegisterBroker", "ResumeKafka", "UndrainBroker"}
-)
+var retryRules sync.Map // caches retryRuleOf
+
+// retryRuleOf returns the rule that the schema declares for a method such as "/package.Service/Method".
+// The standard services, such as health checks, declare none and only read.
+func retryRuleOf(method string) v1.RetryRule {
+	if known, ok := retryRules.Load(method); ok {
+		return known.(v1.RetryRule)
+	}
+	name := protoreflect.FullName(strings.ReplaceAll(strings.TrimPrefix(method, "/"), "/", "."))
+	found, _ := protoregistry.GlobalFiles.FindDescriptorByName(name)
+	declared, ok := found.(protoreflect.MethodDescriptor)
+	if !ok || declared.ParentFile().Package() != v1.File_kvorum_v1_retry_proto.Package() {
+		return v1.RetryRule_RETRY_RULE_READ
+	}
+	rule := cmp.Or(proto.GetExtension(declared.Options(), v1.E_RetryRule).(v1.RetryRule), v1.RetryRule_RETRY_RULE_NEVER)
+	retryRules.Store(method, rule)
+	return rule
+}
 
 // call is the state of one unary call across its attempts.
 type call struct {
@@ -111,18 +121,18 @@ func (c *call) prepare(ctx context.Context, request any) error {
 		proto.Merge(c.request, given)
 	}
 	message := c.request.ProtoReflect()
-	fields, name := message.Descriptor().Fields(), path.Base(c.method)
+	fields, rule := message.Descriptor().Fields(), retryRuleOf(c.method)
 	if id := c.client.config.ClusterID; id != "" {
 		if field := fields.ByName("cluster_id"); field != nil && field.Kind() == protoreflect.StringKind && !message.Has(field) {
 			message.Set(field, protoreflect.ValueOfString(id))
 		}
 	}
 	write, hasOptions := c.request.(writeRequest)
-	c.isRepeatable = !slices.Contains(unrepeatableMethods, name)
+	c.isRepeatable = rule != v1.RetryRule_RETRY_RULE_NEVER
 	c.isWrite = hasOptions || !c.isRepeatable
 	c.attemptTimeout = c.chooseAttemptTimeout()
 	c.batchKind = batchKindOf(ctx, c, size)
-	if hasOptions && c.isRepeatable && !slices.Contains(idempotentMethods, name) {
+	if hasOptions && rule == v1.RetryRule_RETRY_RULE_REQUEST_ID {
 		if c.deduplicated = write.GetOptions(); c.deduplicated == nil {
 			c.deduplicated = message.Mutable(fields.ByName("options")).Message().Interface().(*v1.WriteOptions)
 		}
@@ -208,7 +218,7 @@ func (c *call) attempt(address string) *Error {
 	if c.batchKind != notBatched && !c.wasRefused {
 		failure = conn.batcher.send(c, hasOneAddress)
 	} else {
-		failure = c.sendSingly(conn.ClientConn, c.wasRefused || hasOneAddress)
+		failure = c.sendSingly(conn, c.wasRefused || hasOneAddress)
 	}
 	if failure == nil {
 		c.client.noteSuccess(c.method)
@@ -217,6 +227,14 @@ func (c *call) attempt(address string) *Error {
 	if failure.mayBeExecuted && c.firstLost.IsZero() {
 		c.firstLost = start
 	}
+	if failure.isTimeout() {
+		if c.attemptTimeout < time.Until(c.scope.deadline) { // so that a large message can cross a slow link
+			c.attemptTimeout, c.batchKind = 2*c.attemptTimeout, notBatched
+		}
+		if failure.Reason == 0 {
+			targets.pool.replace(conn)
+		}
+	}
 	if hasReason(failure, v1.ErrorReason_NOT_CONTROLLER) {
 		c.wasRefused = true
 		targets.searchIfDue(urgentSearchInterval)
@@ -224,7 +242,7 @@ func (c *call) attempt(address string) *Error {
 	return failure
 }
 
-func (c *call) sendSingly(conn *grpc.ClientConn, isForwarded bool) *Error {
+func (c *call) sendSingly(conn *connection, isForwarded bool) *Error {
 	header := "kvorum-no-forward"
 	if isForwarded {
 		header = "kvorum-forward"

@@ -23,18 +23,13 @@ const (
 	// After this time, a call tries the next controller. The connection attempt continues.
 	connectWait      = 300 * time.Millisecond
 	maxResponseBytes = 16 << 20
-	// The calls on a replaced connection have this much time to finish.
+	// The calls on a connection with an old certificate have this much time to finish.
 	retirementDelay = 30 * time.Second
+	// Calls with very short deadlines must not cause a storm of new connections.
+	minConnectionAge = time.Second
 )
 
-type connection struct {
-	*grpc.ClientConn
-	outage  *outageLog
-	retire  context.CancelFunc
-	batcher *batcher
-}
-
-// connections has one connection for each address.
+// connections has one current connection for each address.
 type connections struct {
 	config Config
 	life   context.Context
@@ -43,11 +38,14 @@ type connections struct {
 	mu        sync.Mutex
 	loader    *tlsLoader // nil without TLS
 	security  credentials.TransportCredentials
-	byAddress map[string]connection
+	byAddress map[string]*connection
+	// current ends the connections that use security, including those that were replaced.
+	current      context.Context
+	closeCurrent context.CancelFunc
 }
 
 func newConnections(config Config) (*connections, error) {
-	c := &connections{config: config, security: insecure.NewCredentials(), byAddress: map[string]connection{}}
+	c := &connections{config: config, security: insecure.NewCredentials(), byAddress: map[string]*connection{}}
 	if config.TLS != nil {
 		c.loader = &tlsLoader{files: *config.TLS}
 		var err error
@@ -56,12 +54,13 @@ func newConnections(config Config) (*connections, error) {
 		}
 	}
 	c.life, c.close = context.WithCancel(context.Background())
+	c.current, c.closeCurrent = context.WithCancel(c.life)
 	return c, nil
 }
 
 // connect returns an established connection, so that a controller that is down leaves no write's
 // outcome unknown.
-func (c *connections) connect(ctx context.Context, address string) (connection, *Error) {
+func (c *connections) connect(ctx context.Context, address string) (*connection, *Error) {
 	conn, err := c.get(address)
 	if err != nil {
 		return conn, &Error{Code: codes.InvalidArgument, Message: err.Error(), cause: err}
@@ -82,7 +81,7 @@ func (c *connections) connect(ctx context.Context, address string) (connection, 
 }
 
 // ready returns the connection to address, and whether it can be used without connect.
-func (c *connections) ready(address string) (connection, bool) {
+func (c *connections) ready(address string) (*connection, bool) {
 	conn, err := c.get(address)
 	if err != nil || conn.GetState() != connectivity.Ready {
 		return conn, false
@@ -91,35 +90,54 @@ func (c *connections) ready(address string) (connection, bool) {
 	return conn, true
 }
 
-func (c *connections) get(address string) (connection, error) {
+func (c *connections) get(address string) (*connection, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.life.Err() != nil {
-		return connection{}, ErrClosed
+		return nil, ErrClosed
 	}
 	if c.loader != nil {
 		// The files are replaced one at a time, so an error is usually temporary.
 		if renewed, _ := c.loader.loadIfChanged(); renewed != nil {
 			c.security = renewed
-			for _, old := range c.byAddress {
-				time.AfterFunc(retirementDelay, old.retire)
-			}
+			time.AfterFunc(retirementDelay, c.closeCurrent)
+			c.current, c.closeCurrent = context.WithCancel(c.life)
 			clear(c.byAddress)
 		}
 	}
 	if known, ok := c.byAddress[address]; ok {
 		return known, nil
 	}
+	return c.open(address, &gates{})
+}
+
+// replace gives later calls a new connection after a call on old has timed out. A NAT may have
+// dropped old, or it may have as many calls as a proxy allows. Its open calls continue.
+func (c *connections) replace(old *connection) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.byAddress[old.address] != old || time.Since(old.opened) < minConnectionAge {
+		return
+	}
+	if _, err := c.open(old.address, old.batcher.gates); err == nil {
+		old.closeWhenUnused()
+	}
+}
+
+// open requires c.mu.
+func (c *connections) open(address string, shared *gates) (*connection, error) {
 	// With this scheme, each connection attempt resolves the name again.
 	conn, err := grpc.NewClient("passthrough:///"+strings.ReplaceAll(address, "%", "%25"), c.dialOptions()...)
 	if err != nil {
-		return connection{}, err
+		return nil, err
 	}
-	life, retire := context.WithCancel(c.life)
+	life, retire := context.WithCancel(c.current)
 	context.AfterFunc(life, func() { conn.Close() })
 	outage := newOutageLog(c.config.Logger, "connect to a controller", "address", address)
-	c.byAddress[address] = connection{conn, outage, retire, &batcher{conn: conn, getQueues: map[getOptions]*getQueue{}}}
-	return c.byAddress[address], nil
+	opened := &connection{ClientConn: conn, address: address, opened: time.Now(), outage: outage, retire: retire}
+	opened.batcher = &batcher{conn: opened, gates: shared, getQueues: map[getOptions]*getQueue{}}
+	c.byAddress[address] = opened
+	return opened, nil
 }
 
 func (c *connections) dialOptions() []grpc.DialOption {

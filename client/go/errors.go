@@ -202,3 +202,5 @@ func classify(err error) failureClass {
 	}
 	return rejected
 }
+
+func (e *Error) isTimeout() bool { return e.Code == codes.DeadlineExceeded }

@@ -81,9 +81,8 @@ func (b *batcher) write(c *call) *Error {
 	}
 	p := b.enqueue(c.client, pending)
 	if !c.scope.await(pending.done) {
-		end := c.scope.err()
-		wasSent := p.abandon(pending, end == nil)
-		if end != context.Canceled {
+		wasSent := p.abandon(pending)
+		if c.scope.err() != context.Canceled {
 			p.retire() // the leader may hang
 		}
 		return unanswered(&c.scope, wasSent)
@@ -164,21 +163,22 @@ func (p *pipeline) add(write *pendingWrite) bool {
 }
 
 // abandon reports whether the write was sent. If not, it never will be.
-func (p *pipeline) abandon(write *pendingWrite, hasTimedOut bool) bool {
+func (p *pipeline) abandon(write *pendingWrite) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.waiting, write.tag)
-	if hasTimedOut && !p.hasAnswered {
-		p.batcher.writes.noteRefusal() // a proxy may hold back the messages of a stream
-	}
 	return write.isSent
 }
 
-// retire lets the accepted writes finish, and then ends the call even if the leader hangs.
+// retire lets the accepted writes finish, and then ends the call even if the leader hangs. If the
+// call has never responded, a proxy may buffer its messages, so batching pauses.
 func (p *pipeline) retire() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.isRetired {
+		if !p.hasAnswered {
+			p.batcher.writes.noteRefusal()
+		}
 		p.isRetired = true
 		p.work.notify()
 		time.AfterFunc(defaultAttemptTimeout, p.cancel)
@@ -187,6 +187,8 @@ func (p *pipeline) retire() {
 
 func (p *pipeline) run(ctx context.Context) {
 	defer p.cancel()
+	firstResponse := time.AfterFunc(pipelineIdleTime, p.retire)
+	defer firstResponse.Stop()
 	stream, err := v1.NewPipelineServiceClient(p.batcher.conn).Write(ctx)
 	if err == nil {
 		go p.send(ctx, stream)
@@ -194,6 +196,7 @@ func (p *pipeline) run(ctx context.Context) {
 	for err == nil {
 		var response *v1.WriteResponse
 		if response, err = stream.Recv(); err == nil {
+			firstResponse.Stop()
 			p.deliver(response.Results)
 		}
 	}

@@ -93,7 +93,10 @@ func (s *subscription) readStream(ctx context.Context, address string) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	watchdog := time.AfterFunc(helloTimeout, cancel)
+	watchdog := time.AfterFunc(helloTimeout, func() {
+		s.client.endpoints.pool.replace(conn)
+		cancel()
+	})
 	defer watchdog.Stop()
 	stream, err := v1.NewMetadataStreamServiceClient(conn).Subscribe(ctx, request)
 	if err != nil {
