@@ -41,9 +41,9 @@ def _make_portable(module: Path) -> None:
     module.write_text(MODULE.format(name=name, imports=imports, descriptor=descriptors[0]), encoding="utf-8")
 
 
-def generate(out: Path) -> None:
+def generate(out: Path, protos: Path | None = None) -> None:
     """Writes `out`/kvorum/v1, with type stubs. Its __init__.py has every message and constant."""
-    protos = HERE.parents[2] / "protos"
+    protos = protos or HERE.parents[2] / "protos"
     package = out / "kvorum/v1"
     package.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory() as scratch:
