@@ -11,6 +11,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+import zipfile
 from pathlib import Path
 
 from harness import TOP, Quorum, run
@@ -27,6 +28,16 @@ SENSITIVE_TESTS = {
     "python_lifecycle_test.py": ["-k", "fork", "-k", "workers", "-k", "dropped", "-k", "any_point"],
     "python_scenarios_test.py": ["-k", "entries", "-k", "watches", "-k", "close_releases"],
 }
+TRACED_WATCH = """
+import sys, kvorum
+from opentelemetry import trace
+from opentelemetry.instrumentation.grpc import GrpcInstrumentorClient
+from opentelemetry.sdk.trace import TracerProvider
+trace.set_tracer_provider(TracerProvider())
+GrpcInstrumentorClient().instrument()
+for event in kvorum.Client(sys.argv[1]).watch("key"):
+    print(event.text, flush=True)
+"""
 
 
 class PypiTest(unittest.TestCase):
@@ -60,6 +71,25 @@ class PypiTest(unittest.TestCase):
             run("git", "-c", "user.name=test", "-c", "user.email=test@localhost", *command, cwd=self.clone)
         self.pip("install", f"git+{self.clone.as_uri()}#subdirectory=client/python")
         self.assert_works()
+
+    def test_from_a_source_archive_with_its_licence_and_under_opentelemetry(self):
+        self.pip("install", "build", "opentelemetry-sdk", "opentelemetry-instrumentation-grpc")
+        run(self.python, "-m", "build", "--outdir", self.folder, self.clone / "client/python",
+            env={**self.environment, "PYTHONWARNINGS": "error::UserWarning:setuptools.config._apply_pyprojecttoml"})
+        wheel, = self.folder.glob("kvorum-*.whl")  # built from the archive
+        with zipfile.ZipFile(wheel) as files:
+            licence, = (name for name in files.namelist() if name.endswith("/LICENSE"))
+            self.assertEqual(files.read(licence), (TOP / "LICENSE").read_bytes())
+        self.pip("install", wheel)
+        with Quorum(BIN, size=1) as quorum:
+            watcher = quorum.spawn(self.python, "-c", TRACED_WATCH, quorum.endpoints, env=self.environment)
+            quorum.ctl("entry", "put", "key", "before")
+            watcher.expect("^before")
+            quorum.nodes[1].kill()
+            quorum.start(1)
+            quorum.wait_until_ready()
+            quorum.ctl("entry", "put", "key", "after")
+            watcher.expect("^after")
 
     def test_from_a_wheel_of_the_newest_protoc_on_the_oldest_dependencies(self):
         self.assertCountEqual(MINIMUM, ["grpcio", "protobuf"])

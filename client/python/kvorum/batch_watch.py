@@ -1,15 +1,13 @@
 """Turns the metadata stream into one batch of entry events for each commit."""
 import itertools
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Literal
+from typing import Literal
 
 from . import v1
+from .caller import Caller
 from .entry_watch import EntryFeed, watch_request
 from .stored import StoredEntry, from_record
 from .stream_assembler import Commit, SnapshotBegin, SnapshotRecords, Update
-
-if TYPE_CHECKING:
-    from .client import BaseClient
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,7 +30,7 @@ class BatchWatch(EntryFeed[Batch]):
     With `since`, it raises CallError in that case, and the caller must scan again.
     """
 
-    def __init__(self, client: "BaseClient", wanted: v1.EntryRange, since: v1.Position | None,
+    def __init__(self, client: Caller, wanted: v1.EntryRange, since: v1.Position | None,
                  progress: bool = False) -> None:
         request = watch_request(wanted)
         if since is not None:

@@ -37,6 +37,8 @@ class Stream:
                 self._items.append(next(call, None))
             except grpc.RpcError as status:
                 self._items.append(parse_status(status))
+            except ValueError as error:  # a generator starts its call late, and the channel may be closed by then
+                self._items.append(CallError("UNAVAILABLE", str(error), retry="other_node"))
             self._arrived.notify()
             self._room.acquire()
 
@@ -114,7 +116,10 @@ class Connection:
                 try:
                     yield stream
                 finally:
-                    call.cancel()
+                    # An interceptor such as OpenTelemetry's returns a plain generator. That call is cancelled when
+                    # it is garbage collected, after its next message.
+                    if hasattr(call, "cancel"):
+                        call.cancel()
 
     async def probe(self, deadline: float) -> None:
         """Raises unless a server responds. The content of the response is ignored."""

@@ -1,15 +1,13 @@
 """Reads and writes entries by key or prefix, without request messages."""
 import functools
 import math
-from typing import TYPE_CHECKING, Any, Callable, Concatenate, Coroutine, Generic, NamedTuple, ParamSpec, TypeVar
+from typing import Any, Callable, Concatenate, Coroutine, Generic, NamedTuple, ParamSpec, TypeVar
 from typing import overload
 
 from . import v1
+from .caller import Caller
 from .errors import CallError
-from .methods import Methods
-
-if TYPE_CHECKING:
-    from .client import AsyncClient, BaseClient, Client
+from .methods import Awaiting, Blocking, Methods
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -32,16 +30,16 @@ class KeyValue(NamedTuple):
 class Operation(Generic[P, T]):
     """Exposes a coroutine function as a blocking method of Client and as a coroutine of AsyncClient."""
 
-    def __init__(self, function: Callable[Concatenate["BaseClient", P], Coroutine[Any, Any, T]]) -> None:
+    def __init__(self, function: Callable[Concatenate[Caller, P], Coroutine[Any, Any, T]]) -> None:
         self._function = function
         self.__doc__ = function.__doc__
 
     @overload
-    def __get__(self, client: "Client", owner: object) -> Callable[P, T]:
+    def __get__(self, client: Blocking, owner: object) -> Callable[P, T]:
         ...
 
     @overload
-    def __get__(self, client: "AsyncClient", owner: object) -> Callable[P, Coroutine[Any, Any, T]]:
+    def __get__(self, client: Awaiting, owner: object) -> Callable[P, Coroutine[Any, Any, T]]:
         ...
 
     def __get__(self, client: Any, owner: object) -> object:
@@ -88,14 +86,14 @@ def _conditions(namespace: str, key: str, writes: int | None, guard: v1.Precondi
     return ([] if guard is None else [guard]) + ([] if writes is None else [writes_condition(namespace, key, writes)])
 
 
-async def _commit(client: "BaseClient", conditions: list[v1.Precondition],
+async def _commit(client: Caller, conditions: list[v1.Precondition],
                   operation: v1.Operation) -> v1.OperationResult:
     response = await client._call(Methods.commit, v1.CommitRequest(preconditions=conditions, operations=[operation]))
     result: v1.OperationResult = response.results[0]
     return result
 
 
-async def put(client: "BaseClient", key: str, value: bytes | str, *, namespace: str = "",
+async def put(client: Caller, key: str, value: bytes | str, *, namespace: str = "",
               expected_version: int | None = None, guard: v1.Precondition | None = None,
               expected_writes: int | None = None, ttl: float | None = None, keep_owner: bool = False,
               keep_value: bool = False) -> int:
@@ -117,7 +115,7 @@ async def put(client: "BaseClient", key: str, value: bytes | str, *, namespace: 
     return int(put_result(await _commit(client, conditions, operation)).version)
 
 
-async def get(client: "BaseClient", key: str, *, namespace: str = "") -> KeyValue | None:
+async def get(client: Caller, key: str, *, namespace: str = "") -> KeyValue | None:
     """Returns the entry, or None if it does not exist. The read is linearizable."""
     try:
         entry = (await client._call(Methods.get_entry, v1.GetEntryRequest(namespace=namespace, key=key))).entry
@@ -128,7 +126,7 @@ async def get(client: "BaseClient", key: str, *, namespace: str = "") -> KeyValu
     return KeyValue(entry.key, entry.value, entry.version)
 
 
-async def delete(client: "BaseClient", key: str, *, namespace: str = "", expected_version: int | None = None,
+async def delete(client: Caller, key: str, *, namespace: str = "", expected_version: int | None = None,
                  guard: v1.Precondition | None = None, expected_writes: int | None = None) -> bool:
     """Deletes an entry. Returns False if it did not exist. `put` explains the conditions."""
     request = v1.DeleteEntryRequest(namespace=namespace, key=key, expected_version=expected_version)
@@ -144,7 +142,7 @@ async def delete(client: "BaseClient", key: str, *, namespace: str = "", expecte
     return True
 
 
-async def delete_prefix(client: "BaseClient", prefix: str, *, namespace: str = "",
+async def delete_prefix(client: Caller, prefix: str, *, namespace: str = "",
                         guard: v1.Precondition | None = None) -> int:
     """Deletes any number of entries under a non-empty prefix, except locks. Returns how many it deleted.
 
@@ -158,7 +156,7 @@ async def delete_prefix(client: "BaseClient", prefix: str, *, namespace: str = "
                 for first in range(0, len(keys), MAX_NAMES)])
 
 
-async def _delete_group(client: "BaseClient", namespace: str, keys: list[str], guard: v1.Precondition | None) -> int:
+async def _delete_group(client: Caller, namespace: str, keys: list[str], guard: v1.Precondition | None) -> int:
     request = v1.DeleteEntriesRequest(names=[v1.EntryKey(namespace=namespace, key=key) for key in keys])
     try:
         result = await _commit(client, [] if guard is None else [guard], v1.Operation(delete_entries=request))
@@ -169,13 +167,13 @@ async def _delete_group(client: "BaseClient", namespace: str, keys: list[str], g
     return sum([await delete(client, key, namespace=namespace, guard=guard) for key in keys])
 
 
-async def list_prefix(client: "BaseClient", prefix: str = "", *, namespace: str = "") -> list[KeyValue]:
+async def list_prefix(client: Caller, prefix: str = "", *, namespace: str = "") -> list[KeyValue]:
     """Returns all entries under a prefix, sorted by key, as they were at one moment."""
     pages = await read_pages(client, v1.ListEntriesRequest(namespace=namespace, prefix=prefix))
     return [KeyValue(entry.key, entry.value, entry.version) for page in pages for entry in page.entries]
 
 
-async def read_pages(client: "BaseClient", request: v1.ListEntriesRequest) -> list[v1.ListEntriesResponse]:
+async def read_pages(client: Caller, request: v1.ListEntriesRequest) -> list[v1.ListEntriesResponse]:
     pages: list[v1.ListEntriesResponse] = []
     restarts = 0
     while True:

@@ -1,16 +1,14 @@
 """Turns the metadata stream into put and delete events for a key or a prefix."""
 import time
 from collections import deque
-from typing import TYPE_CHECKING, AsyncIterator, Iterator, Literal, NamedTuple, TypeVar
+from typing import AsyncIterator, Iterator, Literal, NamedTuple, TypeVar
 
 from . import v1
+from .caller import Caller
 from .errors import CallError
 from .loop import Feed
 from .stream_assembler import Commit, SnapshotBegin, SnapshotRecords, Update
 from .subscription import Subscription
-
-if TYPE_CHECKING:
-    from .client import BaseClient
 
 T = TypeVar("T")
 
@@ -34,7 +32,7 @@ def watch_request(wanted: v1.EntryRange) -> v1.SubscribeRequest:
 class EntryFeed(Feed[T]):
     """Follows one range of entries. A `for` loop opens it if it is not open, and then closes it at its end."""
 
-    def __init__(self, client: "BaseClient", request: v1.SubscribeRequest) -> None:
+    def __init__(self, client: Caller, request: v1.SubscribeRequest) -> None:
         super().__init__(client._loop)
         self._timeout, self._range = client.timeout, request.filter.entries[0]
         self._subscription = Subscription(client, request)
@@ -95,7 +93,7 @@ class EntryWatch(EntryFeed[EntryEvent]):
     A `for` loop over a watch that is not open opens it, and closes it when the loop ends.
     """
 
-    def __init__(self, client: "BaseClient", wanted: v1.EntryRange) -> None:
+    def __init__(self, client: Caller, wanted: v1.EntryRange) -> None:
         super().__init__(client, watch_request(wanted))
         self._known: dict[str, EntryEvent] = {}  # the last put of each existing entry
         self._incoming: dict[str, EntryEvent] = {}  # the same, for an incomplete snapshot

@@ -64,7 +64,7 @@ class Pipeline:
         self._collected: list[bytes] = []  # in this turn of the loop
         self._waiting: dict[int, Answer] = {}  # by tag
         self._tags = itertools.count(1)
-        self._opened = self._last_use = time.monotonic()
+        self._last_use = time.monotonic()
         self._has_answered = False
         self._task = asyncio.create_task(self._run())
         self._timer = asyncio.get_running_loop().call_later(IDLE_S, self._end_if_idle)
@@ -84,9 +84,7 @@ class Pipeline:
             return await await_answer(answer, deadline + GRACE_S)
         except CallError as error:
             if error._is_timeout and not error.reason:
-                if not self._has_answered and time.monotonic() - self._opened >= IDLE_S:
-                    self._on_refusal()  # a proxy may hold back the messages of a stream
-                self.retire()  # the leader may hang
+                self._give_up()  # the leader may hang
                 self.connection.retire()
             raise
         finally:
@@ -104,12 +102,19 @@ class Pipeline:
             self._flush()
             self._unsent.put(None)
 
+    def _give_up(self) -> None:
+        """Retires the call. If it has never responded, a proxy may buffer its messages, so batching pauses."""
+        if not self._has_answered:
+            self._on_refusal()
+        self.retire()
+
     def _end_if_idle(self) -> None:
         if self.is_retired and not self._waiting:
             self._task.cancel()  # the controller has not ended the call
             return
-        if time.monotonic() - self._last_use >= IDLE_S and not self._waiting:
-            self.retire()
+        is_idle = time.monotonic() - self._last_use >= IDLE_S and not self._waiting
+        if not self.is_retired and (is_idle or not self._has_answered):
+            self._give_up()
         self._timer = asyncio.get_running_loop().call_later(IDLE_S, self._end_if_idle)
 
     async def _run(self) -> None:

@@ -8,6 +8,7 @@ import random
 import time
 from typing import Any, Iterator
 
+from . import v1
 from .endpoints import MAX_CONNECT_S, Endpoints
 from .errors import CallError, Failure, classify
 
@@ -18,12 +19,12 @@ RETRY_RESERVE_S = 0.1
 
 
 class Kind(enum.Enum):
-    """Whether a request may be sent twice."""
+    """Whether a request may be sent twice. The schema declares it for each method; see retry.proto."""
 
-    READ = enum.auto()  # changes nothing
-    IDEMPOTENT = enum.auto()  # the second time changes nothing
-    ONCE = enum.auto()  # carries a request_id
-    WRITE = enum.auto()  # is sent again only when it is known not to have been executed
+    READ = v1.RETRY_RULE_READ
+    IDEMPOTENT = v1.RETRY_RULE_IDEMPOTENT
+    ONCE = v1.RETRY_RULE_REQUEST_ID
+    WRITE = v1.RETRY_RULE_NEVER
 
 
 @dataclasses.dataclass
@@ -36,6 +37,7 @@ class Plan:
     pinned: str  # if set, there is one attempt, at this endpoint
     message: Any = None  # the parsed request, if its kind is ONCE
     may_batch: bool = False
+    grows: bool = True  # a timeout doubles attempt_s, so that a large message can cross a slow link
 
 
 class RetryAge:
@@ -97,6 +99,8 @@ async def run_call(endpoints: Endpoints, plan: Plan) -> tuple[str, bytes]:
             if not error.reason:
                 endpoints.avoid(endpoint)
             break
+        if error._is_timeout and plan.grows:
+            plan.attempt_s, plan.may_batch = 2 * plan.attempt_s, False
         endpoints.move_on(endpoint, error, forwards)
         forwards |= error.reason == "NOT_CONTROLLER"
         # Switch endpoints without a pause for one round, and then back off.

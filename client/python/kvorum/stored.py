@@ -1,15 +1,13 @@
 """Entries with their statistics, and the reads that return them."""
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Iterable
+from typing import Iterable
 
 from . import v1
+from .caller import Caller
 from .entries import read_pages
 from .errors import CallError, item_error
 from .methods import Methods
 from .snapshot import copy_of
-
-if TYPE_CHECKING:
-    from .client import BaseClient
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,7 +65,7 @@ def from_record(record: v1.EntryRecord) -> StoredEntry:
                        None, record.lock_number)
 
 
-async def stat(client: "BaseClient", key: str, *, namespace: str = "") -> StoredEntry | None:
+async def stat(client: Caller, key: str, *, namespace: str = "") -> StoredEntry | None:
     """Like `get`, but also returns the entry's statistics and time to live."""
     try:
         response = await client._call(Methods.get_entry, v1.GetEntryRequest(namespace=namespace, key=key))
@@ -78,7 +76,7 @@ async def stat(client: "BaseClient", key: str, *, namespace: str = "") -> Stored
     return from_response(response.entry)
 
 
-async def get_many(client: "BaseClient", keys: Iterable[str], *, namespace: str = "") -> Lookup:
+async def get_many(client: Caller, keys: Iterable[str], *, namespace: str = "") -> Lookup:
     """Reads 1 to 1,000 keys, at one position unless their values exceed 1 MiB."""
     if isinstance(keys, str):
         raise TypeError("pass a list of keys to get_many(), not one string")
@@ -99,7 +97,7 @@ async def get_many(client: "BaseClient", keys: Iterable[str], *, namespace: str 
     return Lookup(entries, errors, positions[0], len(positions) == 1)
 
 
-async def scan(client: "BaseClient", prefix: str = "", *, start: str = "", end: str = "", after: str = "",
+async def scan(client: Caller, prefix: str = "", *, start: str = "", end: str = "", after: str = "",
                limit: int | None = None, reverse: bool = False, delimiter: str = "", keys_only: bool = False,
                namespace: str = "") -> Page:
     """Reads the entries under a prefix from `start` up to but excluding `end`, as they were at one moment.
@@ -122,7 +120,7 @@ async def scan(client: "BaseClient", prefix: str = "", *, start: str = "", end: 
                 copy_of(pages[0].header.applied), pages[-1].next_after, states)
 
 
-async def count(client: "BaseClient", prefix: str = "", *, start: str = "", end: str = "", delimiter: str = "",
+async def count(client: Caller, prefix: str = "", *, start: str = "", end: str = "", delimiter: str = "",
                 namespace: str = "") -> int:
     """Returns the number of items that `scan` would return. `start` and `end` are whole keys."""
     selection = v1.ListSelection(start=start, end=end, delimiter=delimiter, count_only=True)

@@ -4,9 +4,10 @@ import itertools
 import math
 import random
 from collections import deque
-from typing import TYPE_CHECKING, Callable
+from typing import Callable
 
 from . import v1
+from .caller import Caller
 from .connection import Stream
 from .errors import CallError, Failure, classify, reset_error
 from .loop import Feed
@@ -15,9 +16,6 @@ from .retry import backoff
 from .snapshot import copy_of
 from .stream_assembler import BrokenPromise, SnapshotBegin, StreamAssembler, Update
 from .stream_start import StreamStart
-
-if TYPE_CHECKING:
-    from .client import BaseClient
 
 HELLO_S = 4.0  # longer than a lagging controller waits before it sends GoAway
 MIN_SILENCE_S = 0.5
@@ -33,7 +31,7 @@ class Subscription(Feed[Update]):
     request. Unless it is a broker's, the first snapshot has every write that was acknowledged before.
     """
 
-    def __init__(self, client: "BaseClient", request: v1.SubscribeRequest | None = None) -> None:
+    def __init__(self, client: Caller, request: v1.SubscribeRequest | None = None) -> None:
         super().__init__(client._loop)
         self._client = client  # keeps it from being garbage collected
         self._endpoints = client._endpoints

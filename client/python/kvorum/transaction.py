@@ -1,15 +1,13 @@
 """Builds transactions on entries."""
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Callable, Generic, TypeVar
+from typing import Callable, Generic, TypeVar
 
 from . import v1
+from .caller import Caller
 from .entries import put_operation, put_result, writes_condition
 from .methods import Methods
 from .snapshot import copy_of
 from .stored import Page
-
-if TYPE_CHECKING:
-    from .client import BaseClient
 
 R = TypeVar("R")
 
@@ -102,12 +100,12 @@ def _result_of(result: v1.OperationResult) -> WriteResult:
                        put.stats.created_ms, put.stats.modified_ms)
 
 
-async def _commit(client: "BaseClient", request: v1.CommitRequest) -> Committed:
+async def _commit(client: Caller, request: v1.CommitRequest) -> Committed:
     response = await client._call(Methods.commit, request)
     return Committed([_result_of(result) for result in response.results], copy_of(response.header.applied))
 
 
-async def delete_range(client: "BaseClient", prefix: str = "", *, start: str = "", end: str = "", namespace: str = "",
+async def delete_range(client: Caller, prefix: str = "", *, start: str = "", end: str = "", namespace: str = "",
                        guard: v1.Precondition | None = None) -> int:
     """Deletes the entries of a range atomically, except locks. Returns how many it deleted.
 
