@@ -27,8 +27,9 @@ done
 # Debian's runtime rejects the code of a newer protoc, which may come first on the PATH.
 mvn --batch-mode --quiet --settings "$here/debian-settings.xml" -Doutput="$output" \
     -Dmaven.repo.local="$output/repository" -Dgrpc.version=$grpc -Dprotobuf.version=$protobuf \
-    -Dprotoc=/usr/bin/protoc "${plugins[@]}" "${@:2}" install
+    -Dgrpc.transport=grpc-netty -Dnetty.prefix= -Dprotoc=/usr/bin/protoc "${plugins[@]}" "${@:2}" install
 # Maven installs pom.xml unchanged, but projects that use this repository need Debian's versions.
 sed -i -e "s|<grpc.version>[^<]*|<grpc.version>$grpc|" \
     -e "s|<protobuf.version>[^<]*|<protobuf.version>$protobuf|" \
+    -e "s|<grpc.transport>[^<]*|<grpc.transport>grpc-netty|" \
     "$output"/repository/kvorum/kvorum-client/*/*.pom

@@ -4,15 +4,19 @@
   <groupId>kvorum</groupId>
   <artifactId>kvorum-client</artifactId>
   <version>0.5.0</version>
+  <name>Kvorum client</name>
   <description>The Java client of Kvorum, a metadata quorum, with its generated messages</description>
   <licenses>
-    <license><name>Apache-2.0</name></license>
+    <license><name>Apache-2.0</name><url>https://www.apache.org/licenses/LICENSE-2.0.txt</url></license>
   </licenses>
 
   <!-- build.sh overrides these versions with Debian's. protobuf is the one that gRPC uses. -->
   <properties>
     <grpc.version>1.86.0</grpc.version>
     <protobuf.version>3.25.9</protobuf.version>
+    <!-- The private copy of Netty cannot conflict with the application's. -->
+    <grpc.transport>grpc-netty-shaded</grpc.transport>
+    <netty.prefix>io.grpc.netty.shaded.</netty.prefix>
     <antrun.plugin.version>3.1.0</antrun.plugin.version>
     <compiler.plugin.version>3.10.1</compiler.plugin.version>
     <install.plugin.version>3.1.0</install.plugin.version>
@@ -44,7 +48,7 @@
     </dependency>
     <dependency>
       <groupId>io.grpc</groupId>
-      <artifactId>grpc-netty</artifactId>
+      <artifactId>${grpc.transport}</artifactId>
       <version>${grpc.version}</version>
     </dependency>
     <dependency>
@@ -56,6 +60,13 @@
 
   <build>
     <directory>${output}</directory>
+    <resources>
+      <resource>
+        <directory>${project.basedir}/../..</directory>
+        <includes><include>LICENSE</include></includes>
+        <targetPath>META-INF</targetPath>
+      </resource>
+    </resources>
     <plugins>
       <plugin>
         <artifactId>maven-antrun-plugin</artifactId>
@@ -109,6 +120,12 @@
                     <present present="srconly" targetdir="${output}/generated"/>
                   </fileset>
                 </copy>
+                <copy todir="${output}/netty" overwrite="true">
+                  <fileset dir="${project.basedir}/src/main/netty"/>
+                  <filterchain>
+                    <replaceregex pattern="^import (io\.netty|io\.grpc\.netty)\." replace="import ${netty.prefix}\1."/>
+                  </filterchain>
+                </copy>
               </target>
             </configuration>
           </execution>
@@ -135,6 +152,7 @@
               <compileSourceRoots>
                 <root>${project.build.sourceDirectory}</root>
                 <root>${output}/generated</root>
+                <root>${output}/netty</root>
               </compileSourceRoots>
               <!-- Despite its name, `false` compiles only the sources that have no class. -->
               <useIncrementalCompilation>false</useIncrementalCompilation>
@@ -162,6 +180,45 @@
   </build>
 
   <profiles>
+    <!-- Adds the jars of sources and documentation that Maven Central requires. -->
+    <profile>
+      <id>release</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.codehaus.mojo</groupId>
+            <artifactId>build-helper-maven-plugin</artifactId>
+            <version>3.6.0</version>
+            <executions>
+              <execution>
+                <goals><goal>add-source</goal></goals>
+                <configuration>
+                  <sources><source>${output}/generated</source><source>${output}/netty</source></sources>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <artifactId>maven-source-plugin</artifactId>
+            <version>3.3.1</version>
+            <configuration><excludes><exclude>*.built</exclude></excludes></configuration>
+            <executions><execution><goals><goal>jar-no-fork</goal></goals></execution></executions>
+          </plugin>
+          <plugin>
+            <artifactId>maven-javadoc-plugin</artifactId>
+            <version>3.11.2</version>
+            <configuration>
+              <subpackages>kvorum.client</subpackages>
+              <doclint>none</doclint>
+              <!-- This puts the licence into the jar. -->
+              <javadocDirectory>${output}/classes/META-INF</javadocDirectory>
+              <docfilessubdirs>true</docfilessubdirs>
+            </configuration>
+            <executions><execution><goals><goal>jar</goal></goals></execution></executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
     <!-- Downloads the code generators from Maven Central, unless -Dprotoc names a local one. -->
     <profile>
       <id>download-generators</id>

@@ -21,6 +21,11 @@ POM = """<project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>example</groupId><artifactId>application</artifactId><version>1</version>
   <properties><maven.compiler.release>17</maven.compiler.release></properties>
+  <!-- As Spring Boot 3 does. The current gRPC needs Netty 4.2. -->
+  <dependencyManagement><dependencies><dependency>
+    <groupId>io.netty</groupId><artifactId>netty-bom</artifactId><version>4.1.128.Final</version>
+    <type>pom</type><scope>import</scope>
+  </dependency></dependencies></dependencyManagement>
   <dependencies>{dependency}</dependencies>
   <build><plugins>
     <plugin><artifactId>maven-resources-plugin</artifactId><version>3.3.0</version></plugin>

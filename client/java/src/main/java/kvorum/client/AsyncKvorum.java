@@ -34,7 +34,7 @@ public final class AsyncKvorum {
   public CompletableFuture<Long> put(String key, ByteString value, PutOptions options) {
     Transaction put = kv.transaction().put(key, value, options);
     return put.isPlain()
-        ? kv.client().callAsync(EntryServiceGrpc.getPutMethod(), CallKind.WRITE,
+        ? kv.client().callAsync(EntryServiceGrpc.getPutMethod(),
             put.onlyOperation().getPutEntry(), response -> response.get().getVersion())
         : put.commitAsync(response -> WriteResult.of(response.get().getResults(0)).version());
   }
@@ -54,14 +54,14 @@ public final class AsyncKvorum {
   public CompletableFuture<Boolean> delete(String key, DeleteOptions options) {
     Transaction delete = kv.transaction().deleteExisting(key, options);
     return delete.isPlain()
-        ? kv.client().callAsync(EntryServiceGrpc.getDeleteMethod(), CallKind.WRITE,
+        ? kv.client().callAsync(EntryServiceGrpc.getDeleteMethod(),
             delete.onlyOperation().getDeleteEntry(),
             response -> Kvorum.ifKeyExists(response).isPresent())
         : delete.commitAsync(response -> Kvorum.ifKeyExists(response).isPresent());
   }
 
   private <T> CompletableFuture<Optional<T>> read(String key, Function<StoredEntry, T> shape) {
-    return kv.client().callAsync(EntryServiceGrpc.getGetMethod(), CallKind.REPEATABLE,
+    return kv.client().callAsync(EntryServiceGrpc.getGetMethod(),
         kv.getOf(key), response -> Kvorum.ifKeyExists(response)
             .map(found -> shape.apply(StoredEntry.of(found.getEntry()))));
   }

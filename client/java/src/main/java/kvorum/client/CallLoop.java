@@ -23,7 +23,8 @@ final class CallLoop<Q extends Message, R extends Message> {
   /**
    * The parameters of a call.
    *
-   * @param attemptTimeout limits each attempt, so that a hung node does not use up the deadline
+   * @param attemptTimeout limits the first attempt, so that a hung node does not use up the
+   *     deadline. It doubles after each timeout, so that a large message can cross a slow link.
    * @param pinned if not empty, the endpoint of the only attempt
    * @param isBatchable true if an attempt may share an RPC with other calls
    */
@@ -40,6 +41,7 @@ final class CallLoop<Q extends Message, R extends Message> {
   private final Q request;
   private final Deadline lastRetry;
   private final Backoff backoff = new Backoff(20, 250);
+  private Duration attemptTimeout;
   private int movesSincePause;
   private boolean mayBeExecuted;
   private Long firstLostMillis; // when the first attempt with an unknown outcome began
@@ -58,6 +60,7 @@ final class CallLoop<Q extends Message, R extends Message> {
     this.plan = plan;
     this.method = method;
     this.request = request;
+    attemptTimeout = plan.attemptTimeout();
     forwards = plan.pinned().isEmpty() && endpoints.hasOneAddress();
     long tenth = plan.deadline().timeRemaining(TimeUnit.MILLISECONDS) / 10;
     lastRetry =
@@ -123,9 +126,10 @@ final class CallLoop<Q extends Message, R extends Message> {
     return batcher == null ? attemptOn(connected).start() : batcher.start(attemptOn(connected));
   }
 
-  /** Returns null if this attempt needs an RPC of its own, as it does to be forwarded. */
+  /** Returns null if this attempt needs an RPC of its own, to be forwarded or to take longer. */
   private Batcher batcher() {
-    return plan.isBatchable() && !metFollower ? endpoints.batcherOf(endpoint) : null;
+    boolean isOrdinary = !metFollower && attemptTimeout.equals(plan.attemptTimeout());
+    return plan.isBatchable() && isOrdinary ? endpoints.batcherOf(endpoint) : null;
   }
 
   private Attempt<Q, R> attemptOn(ManagedChannel connected) {
@@ -139,7 +143,7 @@ final class CallLoop<Q extends Message, R extends Message> {
       }
       sent = Messages.with(request, "options", options.build());
     }
-    Deadline end = plan.deadline().minimum(Times.after(plan.attemptTimeout()));
+    Deadline end = plan.deadline().minimum(Times.after(attemptTimeout));
     return new Attempt<>(endpoints, channel, method, sent, end, forwards);
   }
 
@@ -161,6 +165,9 @@ final class CallLoop<Q extends Message, R extends Message> {
     }
     if (Failure.classify(error) != Failure.TRANSIENT || isCancelled) {
       throw error;
+    }
+    if (error.isTimeout() && attemptTimeout.compareTo(Times.left(plan.deadline())) < 0) {
+      attemptTimeout = attemptTimeout.multipliedBy(2);
     }
     steer(error);
     Deadline next = Times.after(pauseAfter(error));

@@ -3,7 +3,6 @@ package kvorum.client;
 import io.grpc.ChannelCredentials;
 import io.grpc.ConnectivityState;
 import io.grpc.Deadline;
-import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
 import io.grpc.ManagedChannelBuilder;
@@ -138,7 +137,7 @@ final class Channels {
       }
     }
     ManagedChannelBuilder<?> builder =
-        Grpc.newChannelBuilderForAddress(address.getHost(), address.getPort(), credentials)
+        Transport.channelBuilder(address, credentials)
             .disableRetry()
             .maxInboundMessageSize(MAX_ANSWER_BYTES)
             .keepAliveTime(20, TimeUnit.SECONDS)

@@ -174,309 +174,305 @@ import kvorum.v1.TopicServiceGrpc;
 public abstract class ControllerCalls {
   ControllerCalls() {}
 
-  abstract <Q extends Message, R extends Message> R call(
-      MethodDescriptor<Q, R> method, CallKind kind, Q request);
+  abstract <Q extends Message, R extends Message> R call(MethodDescriptor<Q, R> method, Q request);
 
   public CreateAclsResponse createAcls(CreateAclsRequest request) {
-    return call(AclServiceGrpc.getCreateAclsMethod(), CallKind.REPEATABLE, request);
+    return call(AclServiceGrpc.getCreateAclsMethod(), request);
   }
 
   public DeleteAclsResponse deleteAcls(DeleteAclsRequest request) {
-    return call(AclServiceGrpc.getDeleteAclsMethod(), CallKind.WRITE, request);
+    return call(AclServiceGrpc.getDeleteAclsMethod(), request);
   }
 
   public DescribeAclsResponse describeAcls(DescribeAclsRequest request) {
-    return call(AclServiceGrpc.getDescribeAclsMethod(), CallKind.REPEATABLE, request);
+    return call(AclServiceGrpc.getDescribeAclsMethod(), request);
   }
 
   public BlockPrincipalResponse blockPrincipal(BlockPrincipalRequest request) {
-    return call(AclServiceGrpc.getBlockPrincipalMethod(), CallKind.REPEATABLE, request);
+    return call(AclServiceGrpc.getBlockPrincipalMethod(), request);
   }
 
   public UnblockPrincipalResponse unblockPrincipal(UnblockPrincipalRequest request) {
-    return call(AclServiceGrpc.getUnblockPrincipalMethod(), CallKind.WRITE, request);
+    return call(AclServiceGrpc.getUnblockPrincipalMethod(), request);
   }
 
   public ListBlocksResponse listBlocks(ListBlocksRequest request) {
-    return call(AclServiceGrpc.getListBlocksMethod(), CallKind.REPEATABLE, request);
+    return call(AclServiceGrpc.getListBlocksMethod(), request);
   }
 
   public DrainBrokerResponse drainBroker(DrainBrokerRequest request) {
-    return call(BrokerServiceGrpc.getDrainBrokerMethod(), CallKind.REPEATABLE, request);
+    return call(BrokerServiceGrpc.getDrainBrokerMethod(), request);
   }
 
   public UndrainBrokerResponse undrainBroker(UndrainBrokerRequest request) {
-    return call(BrokerServiceGrpc.getUndrainBrokerMethod(), CallKind.REPEATABLE, request);
+    return call(BrokerServiceGrpc.getUndrainBrokerMethod(), request);
   }
 
   public GetBrokerResponse getBroker(GetBrokerRequest request) {
-    return call(BrokerServiceGrpc.getGetBrokerMethod(), CallKind.REPEATABLE, request);
+    return call(BrokerServiceGrpc.getGetBrokerMethod(), request);
   }
 
   public RegisterBrokerResponse registerBroker(RegisterBrokerRequest request) {
-    return call(BrokerServiceGrpc.getRegisterBrokerMethod(), CallKind.REPEATABLE, request);
+    return call(BrokerServiceGrpc.getRegisterBrokerMethod(), request);
   }
 
   public HeartbeatResponse heartbeat(HeartbeatRequest request) {
-    return call(BrokerServiceGrpc.getHeartbeatMethod(), CallKind.REPEATABLE, request);
+    return call(BrokerServiceGrpc.getHeartbeatMethod(), request);
   }
 
   public ClaimPartitionsResponse claimPartitions(ClaimPartitionsRequest request) {
-    return call(BrokerServiceGrpc.getClaimPartitionsMethod(), CallKind.REPEATABLE, request);
+    return call(BrokerServiceGrpc.getClaimPartitionsMethod(), request);
   }
 
   public AcknowledgeMetadataResponse acknowledgeMetadata(AcknowledgeMetadataRequest request) {
-    return call(BrokerServiceGrpc.getAcknowledgeMetadataMethod(), CallKind.REPEATABLE, request);
+    return call(BrokerServiceGrpc.getAcknowledgeMetadataMethod(), request);
   }
 
   public UnregisterBrokerResponse unregisterBroker(UnregisterBrokerRequest request) {
-    return call(BrokerServiceGrpc.getUnregisterBrokerMethod(), CallKind.WRITE, request);
+    return call(BrokerServiceGrpc.getUnregisterBrokerMethod(), request);
   }
 
   public ListBrokersResponse listBrokers(ListBrokersRequest request) {
-    return call(BrokerServiceGrpc.getListBrokersMethod(), CallKind.REPEATABLE, request);
+    return call(BrokerServiceGrpc.getListBrokersMethod(), request);
   }
 
   public AlterConfigsResponse alterConfigs(AlterConfigsRequest request) {
-    return call(ConfigServiceGrpc.getAlterConfigsMethod(), CallKind.WRITE, request);
+    return call(ConfigServiceGrpc.getAlterConfigsMethod(), request);
   }
 
   public DescribeConfigsResponse describeConfigs(DescribeConfigsRequest request) {
-    return call(ConfigServiceGrpc.getDescribeConfigsMethod(), CallKind.REPEATABLE, request);
+    return call(ConfigServiceGrpc.getDescribeConfigsMethod(), request);
   }
 
   public AlterUserScramCredentialsResponse alterUserScramCredentials(
       AlterUserScramCredentialsRequest request) {
-    return call(CredentialServiceGrpc.getAlterUserScramCredentialsMethod(),
-        CallKind.WRITE, request);
+    return call(CredentialServiceGrpc.getAlterUserScramCredentialsMethod(), request);
   }
 
   public DescribeUserScramCredentialsResponse describeUserScramCredentials(
       DescribeUserScramCredentialsRequest request) {
-    return call(CredentialServiceGrpc.getDescribeUserScramCredentialsMethod(),
-        CallKind.REPEATABLE, request);
+    return call(CredentialServiceGrpc.getDescribeUserScramCredentialsMethod(), request);
   }
 
   public PutEntryResponse putEntry(PutEntryRequest request) {
-    return call(EntryServiceGrpc.getPutMethod(), CallKind.WRITE, request);
+    return call(EntryServiceGrpc.getPutMethod(), request);
   }
 
   public GetEntryResponse getEntry(GetEntryRequest request) {
-    return call(EntryServiceGrpc.getGetMethod(), CallKind.REPEATABLE, request);
+    return call(EntryServiceGrpc.getGetMethod(), request);
   }
 
   public DeleteEntryResponse deleteEntry(DeleteEntryRequest request) {
-    return call(EntryServiceGrpc.getDeleteMethod(), CallKind.WRITE, request);
+    return call(EntryServiceGrpc.getDeleteMethod(), request);
   }
 
   public ListEntriesResponse listEntries(ListEntriesRequest request) {
-    return call(EntryServiceGrpc.getListMethod(), CallKind.REPEATABLE, request);
+    return call(EntryServiceGrpc.getListMethod(), request);
   }
 
   public ListEntryNamespacesResponse listEntryNamespaces(ListEntryNamespacesRequest request) {
-    return call(EntryServiceGrpc.getListNamespacesMethod(), CallKind.REPEATABLE, request);
+    return call(EntryServiceGrpc.getListNamespacesMethod(), request);
   }
 
   public GetEntriesResponse getEntries(GetEntriesRequest request) {
-    return call(EntryServiceGrpc.getGetManyMethod(), CallKind.REPEATABLE, request);
+    return call(EntryServiceGrpc.getGetManyMethod(), request);
   }
 
   public PutExpiringEntryResponse putExpiringEntry(PutExpiringEntryRequest request) {
-    return call(EntryServiceGrpc.getPutExpiringMethod(), CallKind.WRITE, request);
+    return call(EntryServiceGrpc.getPutExpiringMethod(), request);
   }
 
   public UpdateEntryResponse updateEntry(UpdateEntryRequest request) {
-    return call(EntryServiceGrpc.getUpdateMethod(), CallKind.WRITE, request);
+    return call(EntryServiceGrpc.getUpdateMethod(), request);
   }
 
   public DeleteEntriesResponse deleteEntries(DeleteEntriesRequest request) {
-    return call(EntryServiceGrpc.getDeleteManyMethod(), CallKind.WRITE, request);
+    return call(EntryServiceGrpc.getDeleteManyMethod(), request);
   }
 
   public AlterEntryLimitsResponse alterEntryLimits(AlterEntryLimitsRequest request) {
-    return call(EntryServiceGrpc.getAlterLimitsMethod(), CallKind.WRITE, request);
+    return call(EntryServiceGrpc.getAlterLimitsMethod(), request);
   }
 
   public UpdateFeaturesResponse updateFeatures(UpdateFeaturesRequest request) {
-    return call(FeatureServiceGrpc.getUpdateFeaturesMethod(), CallKind.WRITE, request);
+    return call(FeatureServiceGrpc.getUpdateFeaturesMethod(), request);
   }
 
   public DescribeFeaturesResponse describeFeatures(DescribeFeaturesRequest request) {
-    return call(FeatureServiceGrpc.getDescribeFeaturesMethod(), CallKind.REPEATABLE, request);
+    return call(FeatureServiceGrpc.getDescribeFeaturesMethod(), request);
   }
 
   public TriggerSnapshotResponse triggerSnapshot(TriggerSnapshotRequest request) {
-    return call(MaintenanceServiceGrpc.getTriggerSnapshotMethod(), CallKind.REPEATABLE, request);
+    return call(MaintenanceServiceGrpc.getTriggerSnapshotMethod(), request);
   }
 
   public DigestMetadataResponse digestMetadata(DigestMetadataRequest request) {
-    return call(MaintenanceServiceGrpc.getDigestMetadataMethod(), CallKind.REPEATABLE, request);
+    return call(MaintenanceServiceGrpc.getDigestMetadataMethod(), request);
   }
 
   public ListCommitsResponse listCommits(ListCommitsRequest request) {
-    return call(MaintenanceServiceGrpc.getListCommitsMethod(), CallKind.REPEATABLE, request);
+    return call(MaintenanceServiceGrpc.getListCommitsMethod(), request);
   }
 
   public FindPositionResponse findPosition(FindPositionRequest request) {
-    return call(MaintenanceServiceGrpc.getFindPositionMethod(), CallKind.REPEATABLE, request);
+    return call(MaintenanceServiceGrpc.getFindPositionMethod(), request);
   }
 
   public CommitResponse commit(CommitRequest request) {
-    return call(MetadataServiceGrpc.getCommitMethod(), CallKind.WRITE, request);
+    return call(MetadataServiceGrpc.getCommitMethod(), request);
   }
 
   public AwaitAppliedResponse awaitApplied(AwaitAppliedRequest request) {
-    return call(MetadataServiceGrpc.getAwaitAppliedMethod(), CallKind.REPEATABLE, request);
+    return call(MetadataServiceGrpc.getAwaitAppliedMethod(), request);
   }
 
   public AllocateProducerIdsResponse allocateProducerIds(AllocateProducerIdsRequest request) {
-    return call(ProducerIdServiceGrpc.getAllocateProducerIdsMethod(), CallKind.REPEATABLE, request);
+    return call(ProducerIdServiceGrpc.getAllocateProducerIdsMethod(), request);
   }
 
   public DescribeQuorumResponse describeQuorum(DescribeQuorumRequest request) {
-    return call(QuorumServiceGrpc.getDescribeQuorumMethod(), CallKind.REPEATABLE, request);
+    return call(QuorumServiceGrpc.getDescribeQuorumMethod(), request);
   }
 
   public DescribeClusterResponse describeCluster(DescribeClusterRequest request) {
-    return call(QuorumServiceGrpc.getDescribeClusterMethod(), CallKind.REPEATABLE, request);
+    return call(QuorumServiceGrpc.getDescribeClusterMethod(), request);
   }
 
   public AddVoterResponse addVoter(AddVoterRequest request) {
-    return call(QuorumServiceGrpc.getAddVoterMethod(), CallKind.WRITE, request);
+    return call(QuorumServiceGrpc.getAddVoterMethod(), request);
   }
 
   public RemoveVoterResponse removeVoter(RemoveVoterRequest request) {
-    return call(QuorumServiceGrpc.getRemoveVoterMethod(), CallKind.WRITE, request);
+    return call(QuorumServiceGrpc.getRemoveVoterMethod(), request);
   }
 
   public UpdateVoterResponse updateVoter(UpdateVoterRequest request) {
-    return call(QuorumServiceGrpc.getUpdateVoterMethod(), CallKind.WRITE, request);
+    return call(QuorumServiceGrpc.getUpdateVoterMethod(), request);
   }
 
   public TransferLeadershipResponse transferLeadership(TransferLeadershipRequest request) {
-    return call(QuorumServiceGrpc.getTransferLeadershipMethod(), CallKind.WRITE, request);
+    return call(QuorumServiceGrpc.getTransferLeadershipMethod(), request);
   }
 
   public AlterClientQuotasResponse alterClientQuotas(AlterClientQuotasRequest request) {
-    return call(QuotaServiceGrpc.getAlterClientQuotasMethod(), CallKind.WRITE, request);
+    return call(QuotaServiceGrpc.getAlterClientQuotasMethod(), request);
   }
 
   public DescribeClientQuotasResponse describeClientQuotas(DescribeClientQuotasRequest request) {
-    return call(QuotaServiceGrpc.getDescribeClientQuotasMethod(), CallKind.REPEATABLE, request);
+    return call(QuotaServiceGrpc.getDescribeClientQuotasMethod(), request);
   }
 
   public OpenSessionResponse openSession(OpenSessionRequest request) {
-    return call(SessionServiceGrpc.getOpenSessionMethod(), CallKind.WRITE, request);
+    return call(SessionServiceGrpc.getOpenSessionMethod(), request);
   }
 
   public RenewSessionResponse renewSession(RenewSessionRequest request) {
-    return call(SessionServiceGrpc.getRenewSessionMethod(), CallKind.REPEATABLE, request);
+    return call(SessionServiceGrpc.getRenewSessionMethod(), request);
   }
 
   public CloseSessionResponse closeSession(CloseSessionRequest request) {
-    return call(SessionServiceGrpc.getCloseSessionMethod(), CallKind.WRITE, request);
+    return call(SessionServiceGrpc.getCloseSessionMethod(), request);
   }
 
   public ListSessionsResponse listSessions(ListSessionsRequest request) {
-    return call(SessionServiceGrpc.getListSessionsMethod(), CallKind.REPEATABLE, request);
+    return call(SessionServiceGrpc.getListSessionsMethod(), request);
   }
 
   public AcquireLockResponse acquireLock(AcquireLockRequest request) {
-    return call(SessionServiceGrpc.getAcquireLockMethod(), CallKind.REPEATABLE, request);
+    return call(SessionServiceGrpc.getAcquireLockMethod(), request);
   }
 
   public CreateTopicsResponse createTopics(CreateTopicsRequest request) {
-    return call(TopicServiceGrpc.getCreateTopicsMethod(), CallKind.WRITE, request);
+    return call(TopicServiceGrpc.getCreateTopicsMethod(), request);
   }
 
   public DeleteTopicsResponse deleteTopics(DeleteTopicsRequest request) {
-    return call(TopicServiceGrpc.getDeleteTopicsMethod(), CallKind.WRITE, request);
+    return call(TopicServiceGrpc.getDeleteTopicsMethod(), request);
   }
 
   public CreatePartitionsResponse createPartitions(CreatePartitionsRequest request) {
-    return call(TopicServiceGrpc.getCreatePartitionsMethod(), CallKind.WRITE, request);
+    return call(TopicServiceGrpc.getCreatePartitionsMethod(), request);
   }
 
   public AlterPartitionResponse alterPartition(AlterPartitionRequest request) {
-    return call(TopicServiceGrpc.getAlterPartitionMethod(), CallKind.WRITE, request);
+    return call(TopicServiceGrpc.getAlterPartitionMethod(), request);
   }
 
   public ListTopicsResponse listTopics(ListTopicsRequest request) {
-    return call(TopicServiceGrpc.getListTopicsMethod(), CallKind.REPEATABLE, request);
+    return call(TopicServiceGrpc.getListTopicsMethod(), request);
   }
 
   public GetTopicResponse getTopic(GetTopicRequest request) {
-    return call(TopicServiceGrpc.getGetTopicMethod(), CallKind.REPEATABLE, request);
+    return call(TopicServiceGrpc.getGetTopicMethod(), request);
   }
 
   public AlterBalanceResponse alterBalance(AlterBalanceRequest request) {
-    return call(BalanceServiceGrpc.getAlterBalanceMethod(), CallKind.WRITE, request);
+    return call(BalanceServiceGrpc.getAlterBalanceMethod(), request);
   }
 
   public DescribeBalanceResponse describeBalance(DescribeBalanceRequest request) {
-    return call(BalanceServiceGrpc.getDescribeBalanceMethod(), CallKind.REPEATABLE, request);
+    return call(BalanceServiceGrpc.getDescribeBalanceMethod(), request);
   }
 
   public CheckStopResponse checkStop(CheckStopRequest request) {
-    return call(BalanceServiceGrpc.getCheckStopMethod(), CallKind.REPEATABLE, request);
+    return call(BalanceServiceGrpc.getCheckStopMethod(), request);
   }
 
   public ReportSizesResponse reportSizes(ReportSizesRequest request) {
-    return call(BalanceServiceGrpc.getReportSizesMethod(), CallKind.REPEATABLE, request);
+    return call(BalanceServiceGrpc.getReportSizesMethod(), request);
   }
 
   public SetPolicyResponse setPolicy(SetPolicyRequest request) {
-    return call(PolicyServiceGrpc.getSetPolicyMethod(), CallKind.WRITE, request);
+    return call(PolicyServiceGrpc.getSetPolicyMethod(), request);
   }
 
   public DeletePolicyResponse deletePolicy(DeletePolicyRequest request) {
-    return call(PolicyServiceGrpc.getDeletePolicyMethod(), CallKind.WRITE, request);
+    return call(PolicyServiceGrpc.getDeletePolicyMethod(), request);
   }
 
   public ListPoliciesResponse listPolicies(ListPoliciesRequest request) {
-    return call(PolicyServiceGrpc.getListPoliciesMethod(), CallKind.REPEATABLE, request);
+    return call(PolicyServiceGrpc.getListPoliciesMethod(), request);
   }
 
   public CheckPoliciesResponse checkPolicies(CheckPoliciesRequest request) {
-    return call(PolicyServiceGrpc.getCheckPoliciesMethod(), CallKind.REPEATABLE, request);
+    return call(PolicyServiceGrpc.getCheckPoliciesMethod(), request);
   }
 
   public EnableKafkaResponse enableKafka(EnableKafkaRequest request) {
-    return call(KafkaServiceGrpc.getEnableKafkaMethod(), CallKind.WRITE, request);
+    return call(KafkaServiceGrpc.getEnableKafkaMethod(), request);
   }
 
   public ResumeKafkaResponse resumeKafka(ResumeKafkaRequest request) {
-    return call(KafkaServiceGrpc.getResumeKafkaMethod(), CallKind.REPEATABLE, request);
+    return call(KafkaServiceGrpc.getResumeKafkaMethod(), request);
   }
 
   public HandBackResponse handBack(HandBackRequest request) {
-    return call(KafkaServiceGrpc.getHandBackMethod(), CallKind.REPEATABLE, request);
+    return call(KafkaServiceGrpc.getHandBackMethod(), request);
   }
 
   public AssignReplicasToDirsResponse assignReplicasToDirs(AssignReplicasToDirsRequest request) {
-    return call(KafkaServiceGrpc.getAssignReplicasToDirsMethod(), CallKind.REPEATABLE, request);
+    return call(KafkaServiceGrpc.getAssignReplicasToDirsMethod(), request);
   }
 
   public DescribeKafkaResponse describeKafka(DescribeKafkaRequest request) {
-    return call(KafkaServiceGrpc.getDescribeKafkaMethod(), CallKind.REPEATABLE, request);
+    return call(KafkaServiceGrpc.getDescribeKafkaMethod(), request);
   }
 
   public ElectLeadersResponse electLeaders(ElectLeadersRequest request) {
-    return call(TopicServiceGrpc.getElectLeadersMethod(), CallKind.WRITE, request);
+    return call(TopicServiceGrpc.getElectLeadersMethod(), request);
   }
 
   public AlterPartitionReassignmentsResponse alterPartitionReassignments(
       AlterPartitionReassignmentsRequest request) {
-    return call(TopicServiceGrpc.getAlterPartitionReassignmentsMethod(), CallKind.WRITE, request);
+    return call(TopicServiceGrpc.getAlterPartitionReassignmentsMethod(), request);
   }
 
   public ListPartitionReassignmentsResponse listPartitionReassignments(
       ListPartitionReassignmentsRequest request) {
-    return call(TopicServiceGrpc.getListPartitionReassignmentsMethod(),
-        CallKind.REPEATABLE, request);
+    return call(TopicServiceGrpc.getListPartitionReassignmentsMethod(), request);
   }
 
   public DescribePartitionsResponse describePartitions(DescribePartitionsRequest request) {
-    return call(TopicServiceGrpc.getDescribePartitionsMethod(), CallKind.REPEATABLE, request);
+    return call(TopicServiceGrpc.getDescribePartitionsMethod(), request);
   }
 }

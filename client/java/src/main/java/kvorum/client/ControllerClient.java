@@ -142,19 +142,19 @@ public final class ControllerClient extends ControllerCalls {
    * futures.
    */
   public CompletableFuture<PutEntryResponse> putEntryAsync(PutEntryRequest request) {
-    return callAsync(EntryServiceGrpc.getPutMethod(), CallKind.WRITE, request, Supplier::get);
+    return callAsync(EntryServiceGrpc.getPutMethod(), request, Supplier::get);
   }
 
   public CompletableFuture<GetEntryResponse> getEntryAsync(GetEntryRequest request) {
-    return callAsync(EntryServiceGrpc.getGetMethod(), CallKind.REPEATABLE, request, Supplier::get);
+    return callAsync(EntryServiceGrpc.getGetMethod(), request, Supplier::get);
   }
 
   public CompletableFuture<DeleteEntryResponse> deleteEntryAsync(DeleteEntryRequest request) {
-    return callAsync(EntryServiceGrpc.getDeleteMethod(), CallKind.WRITE, request, Supplier::get);
+    return callAsync(EntryServiceGrpc.getDeleteMethod(), request, Supplier::get);
   }
 
   public CompletableFuture<CommitResponse> commitAsync(CommitRequest request) {
-    return callAsync(MetadataServiceGrpc.getCommitMethod(), CallKind.WRITE, request, Supplier::get);
+    return callAsync(MetadataServiceGrpc.getCommitMethod(), request, Supplier::get);
   }
 
   /** Validates the request, and adds this client's cluster id unless it has one. */
@@ -166,19 +166,18 @@ public final class ControllerClient extends ControllerCalls {
   }
 
   @Override
-  <Q extends Message, R extends Message> R call(
-      MethodDescriptor<Q, R> method, CallKind kind, Q request) {
-    Prepared<Q> call = prepare(kind, request);
+  <Q extends Message, R extends Message> R call(MethodDescriptor<Q, R> method, Q request) {
+    Prepared<Q> call = prepare(method, request);
     R response = run(method, call.request, call.plan);
     return call.brokerWait == null ? response : goOnWaiting(response, call);
   }
 
   /** Like {@link #call}. The future completes with the result of {@code decoder}. */
   <Q extends Message, R extends Message, T> CompletableFuture<T> callAsync(
-      MethodDescriptor<Q, R> method, CallKind kind, Q request, AsyncCall.Decoder<R, T> decoder) {
+      MethodDescriptor<Q, R> method, Q request, AsyncCall.Decoder<R, T> decoder) {
     Prepared<Q> call;
     try {
-      call = prepare(kind, request);
+      call = prepare(method, request);
     } catch (KvorumException e) {
       return CompletableFuture.failedFuture(e);
     }
@@ -191,14 +190,15 @@ public final class ControllerClient extends ControllerCalls {
     }).start();
   }
 
-  private <Q extends Message> Prepared<Q> prepare(CallKind kind, Q request) {
+  private <Q extends Message> Prepared<Q> prepare(MethodDescriptor<Q, ?> method, Q request) {
+    CallKind kind = CallKind.of(method);
     Deadline deadline = Times.after(settings.timeout);
     request = addressed(request);
     AwaitAppliedRequest wait = request instanceof AwaitAppliedRequest itself ? itself : null;
     Object options = Messages.get(request, "options");
     if (options instanceof WriteOptions write) {
-      if (kind == CallKind.WRITE) {
-        kind = write.getValidateOnly() ? CallKind.REPEATABLE : CallKind.ONCE;
+      if (write.getValidateOnly()) {
+        kind = CallKind.REPEATABLE;
       }
       if (kind == CallKind.ONCE && write.getRequestId().isEmpty()) {
         String id = UUID.randomUUID().toString();

@@ -2,7 +2,6 @@ package kvorum.client;
 
 import com.google.protobuf.ByteString;
 import io.grpc.ChannelCredentials;
-import io.grpc.netty.NettySslContextChannelCredentials;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -67,7 +66,7 @@ final class TlsFiles {
       trust.init(trusted);
       SSLContext context = SSLContext.getInstance("TLS");
       context.init(keys.getKeyManagers(), trust.getTrustManagers(), null);
-      return NettySslContextChannelCredentials.create(new JdkTlsContext(context));
+      return Transport.credentials(context);
     } catch (GeneralSecurityException | IOException e) {
       throw new IllegalArgumentException(options.certificate() + ": " + e.getMessage(), e);
     }

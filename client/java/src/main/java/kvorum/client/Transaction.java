@@ -158,7 +158,7 @@ public final class Transaction {
 
   <T> CompletableFuture<T> commitAsync(AsyncCall.Decoder<CommitResponse, T> decoder) {
     return client.callAsync(
-        MetadataServiceGrpc.getCommitMethod(), CallKind.WRITE, request.build(), decoder);
+        MetadataServiceGrpc.getCommitMethod(), request.build(), decoder);
   }
 
   /** Returns true if a call of Put or Delete can replace this transaction of one write. */

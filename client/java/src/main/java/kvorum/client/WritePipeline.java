@@ -60,7 +60,7 @@ final class WritePipeline extends ClientCall.Listener<WriteResponse> {
   void add(BatchedCall write) {
     write.whenComplete((response, failure) -> {
       if (failure instanceof KvorumException e && e.isTimeout() && !e.isFromController()) {
-        retireAfterTimeout();
+        retire(); // the leader may hang
       }
     });
     waiting.add(write);
@@ -89,8 +89,8 @@ final class WritePipeline extends ClientCall.Listener<WriteResponse> {
     Threads.LOOP.execute(() -> end(KvorumException.of(status, trailers)));
   }
 
-  /** The leader may hang, or a proxy may hold back the messages of a stream. */
-  private void retireAfterTimeout() {
+  /** If the call has never responded, a proxy may buffer its messages, so batching pauses. */
+  private void retire() {
     if (!hasAnswered) {
       gate.noteRefusal();
     }
@@ -147,7 +147,10 @@ final class WritePipeline extends ClientCall.Listener<WriteResponse> {
     }
   }
 
-  /** Also cancels a retired call that the controller does not end, once no caller waits for it. */
+  /**
+   * Retires a call that is idle or has never responded. Also cancels a retired call that the
+   * controller does not end, once no caller waits for it.
+   */
   private void closeWhenIdleSince(long tag) {
     Threads.at(Times.after(IDLE_TIME), () -> {
       if (call == null) {
@@ -158,9 +161,9 @@ final class WritePipeline extends ClientCall.Listener<WriteResponse> {
         call.cancel("the pipeline is no longer used", null);
         return;
       }
-      if (sent.isEmpty() && waiting.isEmpty() && tag == lastTag) {
-        isRetired = true;
-        flush();
+      boolean isIdle = sent.isEmpty() && waiting.isEmpty() && tag == lastTag;
+      if (!isRetired && (isIdle || !hasAnswered)) {
+        retire();
       }
       closeWhenIdleSince(lastTag);
     });
