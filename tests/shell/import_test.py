@@ -239,6 +239,15 @@ class ImportTest(ShellCase):
         self.assertEqual(self.entries("z"), {"/app": b"", "/app/ü": b"a = b", "/box": b"2", "/zookeepers": b"3"})
         self.assertIn("same=4", self.ctl(run, stdin=dump.replace("\n", "\r\n")))
 
+    def test_the_counters_of_pulsar_are_copied(self):
+        counters = {"/a/ledgers/idgen": 41, "/a/counters/producer-name": 7, "/a/other": 99,
+                    "/b/ledgers/idgen": -2**31, "/b/ledgers/idgen-long/HOB-0000000002": 5}
+        nodes = "".join(f"{path}\n  cversion = {count}\n  data = \n" for path, count in counters.items())
+        for root, expected in (("/a", 41), ("/b", 2 * 2**31 + 5)):
+            self.ctl(f"entry import - --namespace pulsar --overwrite --prefix {root} --strip-prefix",
+                     stdin=f"ZNode Details\n{nodes}Session Details\n")
+            self.assertEqual(int(self.entries("pulsar")["/ledgers/idgen/NEXT"]), expected)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -4,12 +4,14 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <iterator>
 #include <nlohmann/json.hpp>
 #include <sstream>
 #include <stdexcept>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
+#include "client/cli/import/pulsar_sequences.h"
 #include "client/cli/json_error.h"
 #include "client/common/text/text_decoder.h"
 
@@ -99,6 +101,7 @@ ForeignDump ReadZooKeeperNodes(std::string_view text) {
   ForeignDump dump{.source = "ZooKeeper"};
   std::istringstream lines{std::string(text)};
   size_t value_count = 0;
+  SequenceCounters counters;
   std::string line;
   while (std::getline(lines, line) && !line.starts_with("Session Details")) {
     line.erase(line.find_last_not_of('\r') + 1);
@@ -108,6 +111,9 @@ ForeignDump ReadZooKeeperNodes(std::string_view text) {
     } else if (!dump.keys.empty() && line.starts_with("  ephemeralOwner =")) {
       const uint64_t owner = std::strtoull(value.c_str(), nullptr, 16);
       dump.keys.back().is_ephemeral = owner != 0 && owner != kContainerOwner;
+    } else if (!dump.keys.empty() && line.starts_with("  cversion =")) {
+      counters[dump.keys.back().key] =
+          static_cast<uint32_t>(std::strtoll(value.c_str(), nullptr, 10));
     } else if (!dump.keys.empty() && line.starts_with("  data =")) {
       dump.keys.back().value = FromBase64(value);
       ++value_count;
@@ -123,6 +129,7 @@ ForeignDump ReadZooKeeperNodes(std::string_view text) {
   std::erase_if(dump.keys, [](const ForeignKey& node) {
     return (node.key == "/" && node.value.empty()) || (node.key + "/").starts_with("/zookeeper/");
   });
+  std::ranges::move(PulsarSequenceNodes(counters), std::back_inserter(dump.keys));
   return dump;
 }
 
