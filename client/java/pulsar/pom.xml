@@ -5,13 +5,15 @@
   <groupId>kvorum</groupId>
   <artifactId>kvorum-pulsar</artifactId>
   <version>0.5.0</version>
+  <name>Kvorum provider for Apache Pulsar</name>
   <description>A metadata store for Apache Pulsar and its bookies, on Kvorum</description>
   <licenses>
-    <license><name>Apache-2.0</name></license>
+    <license><name>Apache-2.0</name><url>https://www.apache.org/licenses/LICENSE-2.0.txt</url></license>
   </licenses>
 
   <properties>
-    <pulsar.version>4.0.7</pulsar.version>
+    <!-- The jar also works with other releases. See src/stubs. -->
+    <pulsar.version>4.2.4</pulsar.version>
     <output>${project.basedir}/../../../build/java</output>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
@@ -54,11 +56,22 @@
   <build>
     <directory>${output}/pulsar</directory>
     <finalName>kvorum-pulsar</finalName>
+    <resources>
+      <resource>
+        <directory>${project.basedir}/../../..</directory>
+        <includes><include>LICENSE</include></includes>
+        <targetPath>META-INF</targetPath>
+      </resource>
+    </resources>
     <plugins>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
         <version>3.10.1</version>
         <configuration>
+          <compileSourceRoots>
+            <root>${project.build.sourceDirectory}</root>
+            <root>${project.basedir}/src/stubs/java</root>
+          </compileSourceRoots>
           <showWarnings>true</showWarnings>
           <proc>none</proc>
           <compilerArgs><arg>-Xlint:all,-path,-classfile,-serial,-try</arg></compilerArgs>
@@ -72,7 +85,10 @@
         <artifactId>maven-jar-plugin</artifactId>
         <version>3.3.0</version>
         <!-- Otherwise a second build would shade the shaded jar. -->
-        <configuration><forceCreation>true</forceCreation></configuration>
+        <configuration>
+          <forceCreation>true</forceCreation>
+          <excludes><exclude>org/**</exclude></excludes>
+        </configuration>
       </plugin>
       <!-- The jar has private copies of the client's libraries, because Pulsar has other versions. -->
       <plugin>
@@ -98,6 +114,7 @@
                     <exclude>**/*.proto</exclude>
                     <exclude>**/module-info.class</exclude>
                     <exclude>META-INF/io.netty.versions.properties</exclude>
+                    <exclude>META-INF/native/**</exclude>
                     <exclude>META-INF/native-image/**</exclude>
                     <exclude>META-INF/services/reactor.*</exclude>
                   </excludes>
@@ -106,7 +123,6 @@
               <relocations>
                 <relocation><pattern>com.google.</pattern><shadedPattern>kvorum.shaded.com.google.</shadedPattern></relocation>
                 <relocation><pattern>io.grpc.</pattern><shadedPattern>kvorum.shaded.io.grpc.</shadedPattern></relocation>
-                <relocation><pattern>io.netty.</pattern><shadedPattern>kvorum.shaded.io.netty.</shadedPattern></relocation>
                 <relocation><pattern>io.perfmark.</pattern><shadedPattern>kvorum.shaded.io.perfmark.</shadedPattern></relocation>
                 <relocation><pattern>io.vavr.</pattern><shadedPattern>kvorum.shaded.io.vavr.</shadedPattern></relocation>
               </relocations>

@@ -104,6 +104,11 @@ final class Connection implements AutoCloseable {
     }
   }
 
+  /** Ends the session of a connection that was never started. */
+  void abandon() {
+    session.close();
+  }
+
   private void checkMetadataVersion() {
     int level = client.describeFeatures(DescribeFeaturesRequest.getDefaultInstance())
         .getFeaturesList().stream().filter(feature -> feature.getName().equals("metadata.version"))
@@ -114,7 +119,7 @@ final class Connection implements AutoCloseable {
     }
   }
 
-  private Kvorum entries() {
+  Kvorum entries() {
     return Kvorum.using(client).inNamespace(namespace);
   }
 

@@ -1,88 +1,131 @@
 package kvorum.pulsar;
 
 import com.google.protobuf.ByteString;
+import io.opentelemetry.api.OpenTelemetry;
+import java.time.Duration;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.Callable;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import kvorum.client.Batch;
 import kvorum.client.EntryEvent;
 import org.apache.pulsar.metadata.api.GetResult;
 import org.apache.pulsar.metadata.api.MetadataEventSynchronizer;
-import org.apache.pulsar.metadata.api.MetadataStoreConfig;
+import org.apache.pulsar.metadata.api.MetadataNodeSizeStats;
+import org.apache.pulsar.metadata.api.MetadataStoreException.NotFoundException;
 import org.apache.pulsar.metadata.api.Notification;
 import org.apache.pulsar.metadata.api.NotificationType;
+import org.apache.pulsar.metadata.api.OptionsHelper;
 import org.apache.pulsar.metadata.api.Stat;
 import org.apache.pulsar.metadata.api.extended.CreateOption;
 import org.apache.pulsar.metadata.impl.AbstractMetadataStore;
 
-/** Pulsar's metadata store in one namespace. The base class has the caches. Thread-safe. */
+/**
+ * Pulsar's metadata store in one namespace. The base class has the caches. Its constructor and its
+ * abstract methods depend on the release, so this class has all variants. Thread-safe.
+ */
 public final class KvorumMetadataStore extends AbstractMetadataStore {
-  private final Connection connection;
-  private final Operations operations = new Operations(executor);
+  private final Operations operations = new Operations();
+  /** The paths that may be in the base class's cache of exists(), which keeps them for 10 min. */
+  private final RecentPaths checkedPaths = new RecentPaths(Duration.ofMinutes(15));
+  /** ZooKeeper keeps an empty parent for up to a minute, and Pulsar relies on deleting it. */
+  private final RecentPaths emptiedParents = new RecentPaths(Duration.ofMinutes(1));
   private volatile Optional<MetadataEventSynchronizer> synchronizer;
+  // Set once, by start.
+  private Connection connection;
+  private Sequences sequences;
 
-  KvorumMetadataStore(Connection connection, MetadataStoreConfig config) {
-    super(config.getMetadataStoreName(), config.getOpenTelemetry(), config.getNodeSizeStats());
-    this.connection = connection;
-    updateMetadataEventSynchronizer(config.getSynchronizer());
+  KvorumMetadataStore(String name, OpenTelemetry telemetry) {
+    super(name, telemetry);
+  }
+
+  KvorumMetadataStore(String name, OpenTelemetry telemetry, MetadataNodeSizeStats stats) {
+    super(name, telemetry, stats);
+  }
+
+  KvorumMetadataStore(
+      String name, OpenTelemetry telemetry, MetadataNodeSizeStats stats, int threadCount) {
+    super(name, telemetry, stats, threadCount);
+  }
+
+  void start(Connection opened, Sequences numbers, MetadataEventSynchronizer firstSynchronizer) {
+    connection = opened;
+    sequences = numbers;
+    updateMetadataEventSynchronizer(firstSynchronizer);
     connection.start(this::notifyOf, this::receivedSessionEvent);
   }
 
-  @Override
+  // The abstract methods of Pulsar 4.
+
   protected CompletableFuture<Optional<GetResult>> storeGet(String path) {
     var tree = new Tree(connection);
     return operations.read(path, () -> tree.get(path));
   }
 
-  @Override
   protected CompletableFuture<Boolean> existsFromStore(String path) {
     var tree = new Tree(connection);
+    checkedPaths.add(path);
     return operations.read(path, () -> tree.get(path).isPresent());
   }
 
-  @Override
   public CompletableFuture<List<String>> getChildrenFromStore(String path) {
     var tree = new Tree(connection);
-    return operations.run(() -> tree.children(path));
+    return operations.read(path, () -> tree.children(path));
   }
 
-  @Override
   protected CompletableFuture<Stat> storePut(
       String path, byte[] data, Optional<Long> version, EnumSet<CreateOption> options) {
-    var tree = new Tree(connection);
-    ByteString value = data == null ? ByteString.EMPTY : ByteString.copyFrom(data);
-    boolean isSequential = options.contains(CreateOption.Sequential);
-    boolean isEphemeral = options.contains(CreateOption.Ephemeral);
-    Callable<Stat> put = () -> {
-      String key = isSequential ? tree.nextInSequence(path) : path;
-      Stat stat = tree.put(key, value, version, isEphemeral);
-      if (stat.isFirstVersion()) {
-        invalidateAncestors(key);
-      }
-      return stat;
-    };
-    return isSequential ? operations.run(put)
-        : operations.put(path, List.of(value, version, isEphemeral), put);
+    return putNode(path, data, version, options.contains(CreateOption.Ephemeral),
+        options.contains(CreateOption.Sequential));
   }
 
-  @Override
   protected CompletableFuture<Void> storeDelete(String path, Optional<Long> version) {
     var tree = new Tree(connection);
     return operations.delete(path, () -> {
-      tree.delete(path, version);
+      try {
+        tree.delete(path, version);
+        emptiedParents.remove(path);
+      } catch (NotFoundException e) {
+        if (version.orElse(0L) > 0 || !emptiedParents.remove(path)) {
+          throw e;
+        }
+      }
+      emptiedParents.add(Paths.parent(path));
       invalidateAncestors(path);
       return null;
     });
   }
 
-  @Override
+  // Those of Pulsar 5. Its other options are hints, or are handled by the base class.
+
+  protected CompletableFuture<Optional<GetResult>> storeGet(String path, Set<?> options) {
+    return storeGet(path);
+  }
+
+  protected CompletableFuture<Boolean> existsFromStore(String path, Set<?> options) {
+    return existsFromStore(path);
+  }
+
+  public CompletableFuture<List<String>> getChildrenFromStore(String path, Set<?> options) {
+    return getChildrenFromStore(path);
+  }
+
+  protected CompletableFuture<Stat> storePut(
+      String path, byte[] data, Optional<Long> version, Set<?> options) {
+    return putNode(path, data, version, OptionsHelper.isEphemeral(options),
+        OptionsHelper.isSequential(options));
+  }
+
+  protected CompletableFuture<Void> storeDelete(
+      String path, Optional<Long> version, Set<?> options) {
+    return storeDelete(path, version);
+  }
+
   public Optional<MetadataEventSynchronizer> getMetadataEventSynchronizer() {
     return synchronizer;
   }
 
-  @Override
   public void updateMetadataEventSynchronizer(MetadataEventSynchronizer next) {
     synchronizer = Optional.ofNullable(next);
     registerSyncListener(synchronizer);
@@ -98,6 +141,32 @@ public final class KvorumMetadataStore extends AbstractMetadataStore {
         super.close();
       }
     }
+  }
+
+  private CompletableFuture<Stat> putNode(
+      String path, byte[] data, Optional<Long> version, boolean isEphemeral, boolean isSequential) {
+    var tree = new Tree(connection);
+    ByteString value = data == null ? ByteString.EMPTY : ByteString.copyFrom(data);
+    if (isSequential) {
+      return operations.run(
+          path, () -> noteWritten(tree.createSequential(sequences, path, value, isEphemeral)));
+    }
+    boolean registersBookie = isEphemeral && version.equals(Optional.of(Tree.NO_VERSION))
+        && BookieRegistration.isAt(path);
+    return operations.put(path, List.of(value, version, isEphemeral), () -> {
+      if (!registersBookie) {
+        return noteWritten(tree.put(path, value, version, isEphemeral));
+      }
+      BookieRegistration.awaitVacancy(connection, path, value);
+      return noteWritten(new Tree(connection).put(path, value, version, true));
+    });
+  }
+
+  private Stat noteWritten(Stat stat) {
+    if (stat.isFirstVersion()) {
+      invalidateAncestors(stat.getPath());
+    }
+    return stat;
   }
 
   private void notifyOf(Batch batch) {
@@ -116,13 +185,16 @@ public final class KvorumMetadataStore extends AbstractMetadataStore {
   }
 
   /**
-   * A parent needs no entry, so a new or deleted node can change the children of every ancestor.
-   * The base class invalidates only the parent's list, and never the root's.
+   * A parent needs no entry, so a new or deleted node can change the children and the existence of
+   * every ancestor. The base class invalidates only the parent's list, and never the root's.
    */
   private void invalidateAncestors(String path) {
-    for (String above = parent(path); above != null; above = parent(above)) {
+    for (String above : Paths.ancestors(path)) {
       invalidateCaches(above);
+      if (checkedPaths.remove(above)) {
+        // This reaches only the caches, and not the listeners.
+        accept(new Notification(NotificationType.Created, above));
+      }
     }
-    invalidateCaches("/");
   }
 }

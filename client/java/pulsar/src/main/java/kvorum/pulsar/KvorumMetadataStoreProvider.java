@@ -34,13 +34,19 @@ public final class KvorumMetadataStoreProvider implements MetadataStoreProvider 
           + " must have the form kvorum://HOST:PORT,HOST:PORT/NAMESPACE[?tls=DIRECTORY]");
     }
     Endpoints endpoints = null;
+    Connection connection = null;
     try {
       endpoints = parts.group(3) == null
           ? Endpoints.plaintext(parts.group(1))
           : Endpoints.tls(parts.group(1), TlsOptions.in(Path.of(parts.group(3))));
       var timeout = Duration.ofMillis(config.getSessionTimeoutMillis());
-      return new KvorumMetadataStore(new Connection(endpoints, parts.group(2), timeout), config);
-    } catch (KvorumException | IllegalArgumentException | IllegalStateException e) {
+      connection = new Connection(endpoints, parts.group(2), timeout);
+      return PulsarRelease.openStore(connection, new Sequences(connection.entries()), config);
+    } catch (KvorumException | MetadataStoreException | IllegalArgumentException
+        | IllegalStateException e) {
+      if (connection != null) {
+        connection.abandon();
+      }
       if (endpoints != null) {
         endpoints.close();
       }

@@ -11,6 +11,7 @@ import kvorum.client.ControllerClient;
 import kvorum.client.Kvorum;
 import kvorum.client.KvorumException;
 import kvorum.client.Page;
+import kvorum.client.PutOptions;
 import kvorum.client.Range;
 import kvorum.client.ScanOptions;
 import kvorum.client.StoredEntry;
@@ -28,12 +29,13 @@ import org.apache.pulsar.metadata.api.Stat;
 
 /**
  * Maps Pulsar's tree to entries, with blocking calls. A node's path is its key, its data is the
- * value, and its version is the number of writes minus one. A parent needs no entry. Each instance
- * serves one operation of Pulsar, and limits its time.
+ * value, and its version is the number of writes minus one. A parent needs no entry, and then has
+ * no data and version 0. Each instance serves one operation of Pulsar, and limits its time.
  */
 final class Tree {
-  /** Counters are outside the tree, so that they are not listed and never restart. */
-  private static final String COUNTER_PREFIX = "sequence:";
+  /** As the version of a put, it requires a new node. A delete takes it for any version. */
+  static final long NO_VERSION = -1;
+  private static final long EXPIRY_POLL_MILLIS = 100;
 
   private final Connection connection;
   private final long endNanos;
@@ -44,21 +46,18 @@ final class Tree {
   }
 
   Optional<GetResult> get(String path) throws MetadataStoreException {
-    var request = GetEntryRequest.newBuilder().setNamespace(connection.namespace).setKey(path);
-    try {
-      Entry entry = client().getEntry(request.build()).getEntry();
-      return Optional.of(new GetResult(
-          entry.getValue().toByteArray(), statOf(path, entry.getStats(), entry.getSessionId())));
-    } catch (KvorumException e) {
-      if (e.reason() != ErrorReason.UNKNOWN_KEY) {
-        throw e;
-      }
-      return Optional.empty();
+    Optional<Entry> entry = read(path);
+    if (entry.isPresent()) {
+      Stat stat = statOf(path, entry.get().getStats(), entry.get().getSessionId());
+      return Optional.of(new GetResult(entry.get().getValue().toByteArray(), stat));
     }
+    return isParent(path)
+        ? Optional.of(new GetResult(new byte[0], new Stat(path, 0, 0, 0, false, false)))
+        : Optional.empty();
   }
 
   List<String> children(String path) throws MetadataStoreException {
-    String prefix = childPrefix(path);
+    String prefix = Paths.childPrefix(path);
     Page page = entries().scan(Range.prefix(prefix), new ScanOptions().delimiter("/").keysOnly());
     return Stream.concat(
             page.entries().stream().map(StoredEntry::key),
@@ -68,42 +67,63 @@ final class Tree {
         .distinct().sorted().toList();
   }
 
-  /** A version of -1 requires that the node does not exist. */
+  /** As in ZooKeeper, {@code isEphemeral} applies only if the put creates the node. */
   Stat put(String path, ByteString data, Optional<Long> version, boolean isEphemeral)
       throws MetadataStoreException, InterruptedException {
-    if (!isEphemeral) {
-      return write(path, data, version, "");
+    if (version.equals(Optional.of(NO_VERSION))) {
+      if (isParent(path)) {
+        throw new BadVersionException(path + " already exists");
+      }
+      return create(path, data, isEphemeral);
     }
     while (true) {
-      ClientSession session = connection.awaitSession(timeLeft());
+      Optional<Entry> entry = read(path);
+      boolean isUnwrittenParent = entry.isEmpty() && isParent(path);
+      long current = entry.map(found -> found.getStats().getWriteCount() - 1)
+          .orElse(isUnwrittenParent ? 0 : NO_VERSION);
+      if (version.orElse(current) != current) {
+        throw new BadVersionException(path + " has version " + current + ", not " + version.get());
+      }
       try {
-        return write(path, data, version, session.id());
-      } catch (KvorumException e) {
-        if (e.reason() != ErrorReason.SESSION_EXPIRED) {
-          throw e;
+        if (entry.isPresent()) {
+          return update(entry.get(), data, version.isPresent());
         }
-        connection.noteExpired(session);
+        // The second write gives the parent version 1.
+        return isUnwrittenParent ? write(path, data, Optional.of(NO_VERSION), "", 2)
+            : create(path, data, isEphemeral);
+      } catch (BadVersionException e) {
+        timeLeft(); // another client has changed the node, so read it again
       }
     }
   }
 
-  /** Appends a number to the path, which exceeds all earlier ones under the same parent. */
-  String nextInSequence(String path) throws MetadataStoreException {
-    String counter = COUNTER_PREFIX + path.substring(0, path.lastIndexOf('/') + 1);
-    long number = write(counter, ByteString.EMPTY, Optional.empty(), "").getVersion();
-    return path + String.format(Locale.ROOT, "%010d", number);
+  /** Creates a node whose path ends in a number that exceeds all earlier ones under its parent. */
+  Stat createSequential(Sequences sequences, String prefix, ByteString data, boolean isEphemeral)
+      throws MetadataStoreException, InterruptedException {
+    long number = sequences.next(entries(), Paths.childPrefix(Paths.parent(prefix)));
+    String path = prefix + String.format(Locale.ROOT, "%010d", number);
+    try {
+      return createEntry(path, data, isEphemeral);
+    } catch (KvorumException e) {
+      if (!isEphemeral || e.reason() != ErrorReason.LIMIT_EXCEEDED) {
+        throw e;
+      }
+    }
+    // Pulsar needs only the number of such a node, and a full session must not stop new ledgers.
+    entries().put(path, data, new PutOptions().expectedVersion(0).ttl(connection.client.timeout()));
+    return new Stat(path, 0, 0, 0, true, true);
   }
 
   /** Refuses a node with children, as ZooKeeper does. */
   void delete(String path, Optional<Long> version) throws MetadataStoreException {
     while (true) {
-      var below = Range.prefix(childPrefix(path));
-      Page children = entries().scan(below, new ScanOptions().limit(1).keysOnly());
-      if (!children.entries().isEmpty()) {
+      Page children = firstChild(path);
+      if (!children.entries().isEmpty() || path.equals(Paths.ROOT)) {
         throw new MetadataStoreException(path + " has children; delete them first");
       }
       Transaction delete = entries().transaction().requireUnchanged(children).delete(path);
-      version.ifPresent(expected -> delete.requireWrites(path, expected + 1));
+      version.filter(expected -> expected != NO_VERSION)
+          .ifPresent(expected -> delete.requireWrites(path, expected + 1));
       try {
         if (delete.commit().results().get(0).deletedCount() == 0) {
           throw new NotFoundException(path + " does not exist");
@@ -121,15 +141,81 @@ final class Tree {
     }
   }
 
-  private Stat write(String key, ByteString data, Optional<Long> version, String sessionId)
-      throws MetadataStoreException {
+  private Optional<Entry> read(String path) throws MetadataStoreException {
+    var request = GetEntryRequest.newBuilder().setNamespace(connection.namespace).setKey(path);
+    try {
+      return Optional.of(client().getEntry(request.build()).getEntry());
+    } catch (KvorumException e) {
+      if (e.reason() != ErrorReason.UNKNOWN_KEY) {
+        throw e;
+      }
+      return Optional.empty();
+    }
+  }
+
+  private boolean isParent(String path) throws MetadataStoreException {
+    return path.equals(Paths.ROOT) || !firstChild(path).entries().isEmpty();
+  }
+
+  private Page firstChild(String path) throws MetadataStoreException {
+    var below = Range.prefix(Paths.childPrefix(path));
+    return entries().scan(below, new ScanOptions().limit(1).keysOnly());
+  }
+
+  private Stat create(String path, ByteString data, boolean isEphemeral)
+      throws MetadataStoreException, InterruptedException {
+    if (read(Paths.parent(path)).filter(parent -> !parent.getSessionId().isEmpty()).isPresent()) {
+      throw new MetadataStoreException("the parent of " + path + " is ephemeral");
+    }
+    return createEntry(path, data, isEphemeral);
+  }
+
+  private Stat createEntry(String path, ByteString data, boolean isEphemeral)
+      throws MetadataStoreException, InterruptedException {
+    if (!isEphemeral) {
+      return write(path, data, Optional.of(NO_VERSION), "", 1);
+    }
+    while (true) {
+      ClientSession session = connection.awaitSession(timeLeft());
+      try {
+        return write(path, data, Optional.of(NO_VERSION), session.id(), 1);
+      } catch (KvorumException e) {
+        if (e.reason() != ErrorReason.SESSION_EXPIRED) {
+          throw e;
+        }
+        connection.noteExpired(session);
+      }
+    }
+  }
+
+  /** Keeps the node's owner. Throws BadVersionException if the node must be read again. */
+  private Stat update(Entry entry, ByteString data, boolean isConditional)
+      throws MetadataStoreException, InterruptedException {
+    // Concurrent unconditional puts of a persistent node need not wait for each other.
+    Optional<Long> version = isConditional || !entry.getSessionId().isEmpty()
+        ? Optional.of(entry.getStats().getWriteCount() - 1) : Optional.empty();
+    try {
+      return write(entry.getKey(), data, version, entry.getSessionId(), 1);
+    } catch (KvorumException e) {
+      if (e.reason() != ErrorReason.SESSION_EXPIRED) {
+        throw e;
+      }
+      Thread.sleep(EXPIRY_POLL_MILLIS); // the node is deleted with its session
+      throw new BadVersionException(e);
+    }
+  }
+
+  private Stat write(String key, ByteString data, Optional<Long> version, String sessionId,
+      int times) throws MetadataStoreException {
     var request = CommitRequest.newBuilder();
-    request.addOperationsBuilder().getPutEntryBuilder()
-        .setNamespace(connection.namespace).setKey(key).setValue(data).setSessionId(sessionId);
+    for (int i = 0; i < times; i++) {
+      request.addOperationsBuilder().getPutEntryBuilder()
+          .setNamespace(connection.namespace).setKey(key).setValue(data).setSessionId(sessionId);
+    }
     version.ifPresent(expected -> request.addPreconditionsBuilder().getEntryWritesBuilder()
         .setNamespace(connection.namespace).setKey(key).setWriteCount(expected + 1));
     try {
-      var written = client().commit(request.build()).getResults(0).getPutEntry();
+      var written = client().commit(request.build()).getResults(times - 1).getPutEntry();
       return statOf(key, written.getStats(), sessionId);
     } catch (KvorumException e) {
       if (e.reason() == ErrorReason.INVALID_UPDATE_VERSION) {
@@ -142,10 +228,6 @@ final class Tree {
   private Stat statOf(String path, EntryStats stats, String sessionId) {
     return new Stat(path, stats.getWriteCount() - 1, stats.getCreatedMs(), stats.getModifiedMs(),
         !sessionId.isEmpty(), connection.hasSession(sessionId));
-  }
-
-  private static String childPrefix(String path) {
-    return path.equals("/") ? path : path + "/";
   }
 
   private Duration timeLeft() throws MetadataStoreException {
