@@ -13,6 +13,8 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.stream.LongStream;
 import kvorum.client.Kvorum;
 import kvorum.v1.EntryOuterClass.GetEntryRequest;
@@ -61,7 +63,7 @@ public class ProviderTest {
   @Test
   public void valueHasNoHeaderAndParentsHaveNoEntries() {
     store.put("/a/b", DATA, Optional.empty()).join();
-    var entries = kvorum.inNamespace(namespace).list("");
+    var entries = kvorum.inNamespace(namespace).list("/");
     assertEquals(entries.stream().map(entry -> entry.key() + "=" + entry.text()).toList(),
         List.of("/a/b=data"));
   }
@@ -159,6 +161,49 @@ public class ProviderTest {
           store.get("/lock").join().filter(node -> node.getStat().isCreatedBySelf()).isPresent());
       assertFalse(lock.getLockExpiredFuture().isDone());
     }
+  }
+
+  private String createSequential(MetadataStoreExtended client, String prefix) {
+    var options = EnumSet.of(CreateOption.Sequential, CreateOption.Ephemeral);
+    return client.put(prefix, DATA, Optional.of(-1L), options).join().getPath();
+  }
+
+  @Test
+  public void ledgersNeedACounterAndOneOfTheFirstReleaseContinues() throws Exception {
+    namespace += "-old";
+    Kvorum entries = kvorum.inNamespace(namespace);
+    entries.put("/ledgers/00/0000/L0001", "");
+    var refusal = expectThrows(MetadataStoreException.class, this::open);
+    assertTrue(refusal.getMessage().contains("no counter"), refusal.getMessage());
+    entries.put("sequence:/ledgers/idgen/", "");
+    entries.put("sequence:/ledgers/idgen/", "");
+    try (var upgraded = open()) {
+      assertEquals(createSequential(upgraded, "/ledgers/idgen/ID-"),
+          "/ledgers/idgen/ID-0000000002");
+    }
+  }
+
+  @Test
+  public void fullSessionStillGetsSequenceNumbers() {
+    var ephemeral = EnumSet.of(CreateOption.Ephemeral);
+    long created = LongStream.range(0, 10_000)
+        .mapToObj(i -> store.put("/owned/" + i, DATA, Optional.of(-1L), ephemeral))
+        .toList().stream().filter(put -> put.handle((stat, e) -> e == null).join()).count();
+    assertEquals(created, 9_999);
+    assertEquals(createSequential(store, "/ids/n-"), "/ids/n-0000000000");
+  }
+
+  @Test
+  public void bookieWaitsForItsOldRegistration() throws Exception {
+    String path = "/ledgers/available/bookie:3181";
+    var ephemeral = EnumSet.of(CreateOption.Ephemeral);
+    CompletableFuture<Stat> registered;
+    try (var crashed = open()) {
+      crashed.put(path, DATA, Optional.of(-1L), ephemeral).join();
+      registered = store.put(path, DATA, Optional.of(-1L), ephemeral);
+      expectThrows(TimeoutException.class, () -> registered.get(1, TimeUnit.SECONDS));
+    }
+    assertTrue(registered.join().isCreatedBySelf());
   }
 
   @Test

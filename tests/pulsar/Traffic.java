@@ -6,7 +6,8 @@ import org.apache.pulsar.client.api.Schema;
 
 /**
  * Sends numbered messages until a line of input arrives, or reads them back from a subscription
- * that is older than they are. Usage: Traffic URL send | Traffic URL read COUNT
+ * that is older than they are.
+ * Usage: Traffic URL send | Traffic URL append FIRST END | Traffic URL read COUNT
  */
 public final class Traffic {
   private static final String TOPIC = "persistent://public/default/numbers";
@@ -17,6 +18,8 @@ public final class Traffic {
         .operationTimeout(TIMEOUT_SECONDS, TimeUnit.SECONDS).build()) {
       if (arguments[1].equals("send")) {
         send(client);
+      } else if (arguments[1].equals("append")) {
+        append(client, Long.parseLong(arguments[2]), Long.parseLong(arguments[3]));
       } else {
         try (var consumer = subscribe(client, "later")) {
           for (long number = 0; number < Long.parseLong(arguments[2]); number++) {
@@ -37,6 +40,15 @@ public final class Traffic {
         producer.send(number);
         System.out.println("acknowledged " + (number + 1));
         receive(consumer, number);
+      }
+    }
+  }
+
+  private static void append(PulsarClient client, long first, long end) throws Exception {
+    subscribe(client, "later").close();
+    try (var producer = client.newProducer(Schema.INT64).topic(TOPIC).create()) {
+      for (long number = first; number < end; number++) {
+        producer.send(number);
       }
     }
   }

@@ -9,6 +9,7 @@ import re
 import sys
 import unittest
 from pathlib import Path
+from typing import Any
 
 from harness import TOP, Process, Quorum, Relay, run, try_run, wait_for
 
@@ -26,10 +27,18 @@ JAVA_FLAGS = [
     "--add-opens=java.base/jdk.internal.platform=ALL-UNNAMED",
     f"-Dlog4j.configurationFile={HERE / 'log4j2.properties'}",
 ]
+# One for each form of the base class. The other tests use 4.0.7.
+OTHER_RELEASES = ("4.0.1", "4.2.4", "5.0.2")
 PULSAR_TEST_COUNT = 124
 START_TIMEOUT_S = 600
 MESSAGES_PER_LEDGER = 5
 
+ZOOKEEPER_SETTINGS = """
+dataDir=zookeeper
+clientPortAddress=127.0.0.1
+clientPort={port}
+admin.enableServer=false
+"""
 BOOKIE_SETTINGS = """
 metadataServiceUri=metadata-store:{url}
 bookiePort={port}
@@ -66,27 +75,43 @@ def maven(project: Path, *arguments: str) -> None:
         sys.exit(77 if is_offline else 1)
 
 
-def classpath() -> str:
-    return f"{WORK}/tests:{(WORK / 'pulsar-classpath').read_text(encoding='utf-8')}:{WORK}/pulsar/kvorum-pulsar.jar"
+def classpath(release: str = "pulsar") -> str:
+    jars = (WORK / f"{release}-classpath").read_text(encoding="utf-8")
+    return f"{WORK}/tests:{jars}:{WORK}/pulsar/kvorum-pulsar.jar"
+
+
+def list_jars(project: Path, release: str, *arguments: str) -> None:
+    maven(project, "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath",
+          f"-Dmdep.outputFile={WORK}/{release}-classpath", *arguments)
+
+
+def find_java(version: int) -> Path | None:
+    """Returns an installed JVM of at least this version."""
+    for notes in sorted(Path("/usr/lib/jvm").glob("*/release")):
+        if int(re.findall(r'JAVA_VERSION="(\d+)', notes.read_text(encoding="utf-8"))[0]) >= version:
+            return notes.parent / "bin/java"
+    return None
 
 
 def build() -> None:
     os.environ["MAVEN_OPTS"] = f"-XX:TieredStopAtLevel=1 -XX:+UseSerialGC {os.environ.get('MAVEN_OPTS', '')}"
     maven(TOP / "client/java", "install")
     maven(TOP / "client/java/pulsar", "-Dmaven.compiler.failOnWarning", "package")
-    maven(HERE, "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath",
-          f"-Dmdep.outputFile={WORK / 'pulsar-classpath'}")
+    list_jars(HERE, "pulsar")
     run("javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", classpath(), "-d", WORK / "tests",
         *HERE.glob("*.java"))
 
 
-def java(quorum: Quorum, main: str, *arguments: str | Path, log_level: str = "info") -> Process:
-    return quorum.spawn("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx1g", *JAVA_FLAGS,
-                        f"-Dlog.level={log_level}", f"-Djava.io.tmpdir={quorum.folder}", "-cp", classpath(), main,
-                        *arguments, name=main.rpartition(".")[2], cwd=quorum.folder)
+def java(quorum: Quorum, main: str, *arguments: str | Path, log_level: str = "info", release: str = "pulsar",
+         jvm: str | Path = "java") -> Process:
+    return quorum.spawn(jvm, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx1g", *JAVA_FLAGS,
+                        f"-Dlog.level={log_level}", f"-Djava.io.tmpdir={quorum.folder}", "-cp", classpath(release),
+                        main, *arguments, name=main.rpartition(".")[2], cwd=quorum.folder)
 
 
 class PulsarTest(unittest.TestCase):
+    maxDiff = None
+
     def start_quorum(self, size: int, secure: bool = False) -> Quorum:
         quorum = self.enterContext(Quorum(BIN, size, secure))
         self.addCleanup(quorum.save_logs, WORK / "logs" / self.id().rpartition(".")[2])
@@ -137,9 +162,101 @@ class PulsarTest(unittest.TestCase):
         quorum.ctl("entry", "put", "--namespace", "pulsar", "/a/new", "")
         reader.expect("^notified Created /a/new")
 
-    def start_pulsar(self, quorum: Quorum, port: int) -> Process:
-        """Creates a cluster as docs/development/pulsar.md says, and returns its broker."""
-        url, web_port = f"kvorum://{quorum.endpoints}/pulsar", quorum.reserve_port()
+    def start_zookeeper(self, quorum: Quorum, port: int) -> Process:
+        (quorum.folder / "zoo.cfg").write_text(ZOOKEEPER_SETTINGS.format(port=port), encoding="utf-8")
+        server = java(quorum, "org.apache.zookeeper.server.ZooKeeperServerMain", "zoo.cfg")
+        server.expect("Using checkIntervalMs", timeout=START_TIMEOUT_S)  # logged once it serves
+        return server
+
+    def run_call_table(self, quorum: Quorum, url: str, **options: Any) -> dict[str, str]:
+        table = java(quorum, "CallTable", url, HERE / "calls.txt", log_level="off", **options)
+        self.assertEqual(table.wait(START_TIMEOUT_S), 0, table)
+        return dict(row.split(": ", 1) for row in table.find("^row (.*)"))
+
+    def test_calls_have_the_same_results_as_on_zookeeper_in_all_releases(self) -> None:
+        quorum = self.start_quorum(1)
+        port = quorum.reserve_port()
+        self.start_zookeeper(quorum, port)
+        expected = self.run_call_table(quorum, f"zk:127.0.0.1:{port}")
+        found = self.run_call_table(quorum, f"kvorum://{quorum.endpoints}/pulsar")
+        table = (HERE / "calls.txt").read_text(encoding="utf-8")
+        self.assertEqual(list(found), re.findall(r"^([^#\n]+?): ", table, re.MULTILINE))
+        for name in re.findall(r"^([^#\n]+?): .* differs because ", table, re.MULTILINE):
+            self.assertNotEqual(expected[name], found[name], name)
+            expected[name] = found[name]
+        self.assertEqual(found, expected)
+        for release in OTHER_RELEASES:
+            with self.subTest(release):
+                if not (jvm := find_java(21 if release.startswith("5.") else 17)):
+                    self.skipTest(f"Pulsar {release} needs a newer Java")
+                list_jars(HERE / "release-pom.xml", release, f"-Dpulsar.version={release}")
+                url = f"kvorum://{quorum.endpoints}/{release}"
+                self.assertEqual(self.run_call_table(quorum, url, release=release, jvm=jvm), expected)
+
+    def test_no_ledger_id_is_used_twice_after_restores(self) -> None:
+        """One client runs throughout. The second backup is taken just before BookKeeper switches to long ids."""
+        quorum = self.start_quorum(1)
+        generator = java(quorum, "LedgerIds", f"kvorum://{quorum.endpoints}/pulsar", log_level="warn")
+
+        def generate() -> None:
+            for _ in range(10):
+                count = len(generator.find("^id"))
+                print(file=generator.popen.stdin, flush=True)
+                generator.expect("^id", count + 1, timeout=START_TIMEOUT_S)
+
+        def restore_and_generate(backup: Path) -> None:
+            quorum.wipe()
+            quorum.init("--from-backup", backup, "--trust-backup")
+            generate()
+
+        generate()
+        quorum.ctl("backup", "save", quorum.folder / "short")
+        generate()
+        for _ in range(2):
+            restore_and_generate(quorum.folder / "short")
+        quorum.ctl("entry", "put", "--namespace", "pulsar", "/ledgers/idgen/NEXT", str(2**31 - 5))
+        quorum.ctl("backup", "save", quorum.folder / "long")
+        for _ in range(2):
+            restore_and_generate(quorum.folder / "long")
+        ids = [int(text) for text in generator.find(r"^id (.*)")]
+        self.assertEqual(ids[:20], list(range(20)))
+        self.assertEqual(ids, sorted(set(ids)))
+        self.assertEqual(ids[-1] >> 32, 1)
+
+    def test_a_backlog_is_read_in_order_across_a_move_from_zookeeper(self) -> None:
+        quorum = self.start_quorum(1)
+        port, zookeeper_port = quorum.reserve_port(), quorum.reserve_port()
+        zookeeper = self.start_zookeeper(quorum, zookeeper_port)
+        old_url, new_url = f"zk:127.0.0.1:{zookeeper_port}", f"kvorum://{quorum.endpoints}/pulsar"
+        servers = self.start_pulsar(quorum, port, old_url)
+
+        def run_traffic(*arguments: str) -> None:
+            client = java(quorum, "Traffic", f"pulsar://127.0.0.1:{port}", *arguments, log_level="warn")
+            self.assertEqual(client.wait(START_TIMEOUT_S), 0, client)
+
+        run_traffic("append", "0", "23")
+        for server in servers:
+            server.popen.terminate()
+            server.wait(START_TIMEOUT_S)
+        zookeeper.kill()
+        self.start_zookeeper(quorum, zookeeper_port).kill()  # it writes a snapshot when it starts
+        snapshot = max(quorum.folder.glob("zookeeper/version-2/snapshot.*"), key=lambda file: int(file.suffix[1:], 16))
+        dump = java(quorum, "org.apache.zookeeper.server.SnapshotFormatter", "-d", snapshot, log_level="off")
+        self.assertEqual(dump.wait(START_TIMEOUT_S), 0, dump)
+        (quorum.folder / "dump.txt").write_text("".join(dump.lines), encoding="utf-8")
+        page = (TOP / "docs/development/pulsar.md").read_text(encoding="utf-8")
+        command, = re.findall(r"^ *kvorumctl (entry import .*)", page, re.MULTILINE)
+        quorum.ctl(*command.replace("dump.txt", str(quorum.folder / "dump.txt")).split())
+        for settings in quorum.folder.glob("*.conf"):
+            settings.write_text(settings.read_text(encoding="utf-8").replace(old_url, new_url), encoding="utf-8")
+        self.start_bookie(quorum)
+        self.start_broker(quorum)
+        run_traffic("append", "23", "46")
+        run_traffic("read", "46")
+
+    def start_pulsar(self, quorum: Quorum, port: int, url: str) -> tuple[Process, Process]:
+        """Creates a cluster as docs/development/pulsar.md says, and returns its broker and its bookie."""
+        web_port = quorum.reserve_port()
         setup = java(quorum, "org.apache.pulsar.PulsarClusterMetadataSetup", "--cluster", "test",
                      "--metadata-store", url, "--configuration-store", url,
                      "--web-service-url", f"http://127.0.0.1:{web_port}",
@@ -149,9 +266,13 @@ class PulsarTest(unittest.TestCase):
             BOOKIE_SETTINGS.format(url=url.replace(",", ";"), port=quorum.reserve_port()), encoding="utf-8")
         (quorum.folder / "broker.conf").write_text(
             BROKER_SETTINGS.format(url=url, port=port, web_port=web_port), encoding="utf-8")
+        bookie = self.start_bookie(quorum)
+        return self.start_broker(quorum), bookie
+
+    def start_bookie(self, quorum: Quorum) -> Process:
         bookie = java(quorum, "org.apache.bookkeeper.server.Main", "--conf", "bookie.conf")
         bookie.expect("Started component bookie-server", timeout=START_TIMEOUT_S)
-        return self.start_broker(quorum)
+        return bookie
 
     def start_broker(self, quorum: Quorum) -> Process:
         broker = java(quorum, "org.apache.pulsar.PulsarBrokerStarter", "--broker-conf", "broker.conf")
@@ -161,7 +282,7 @@ class PulsarTest(unittest.TestCase):
     def test_no_message_is_lost_while_the_leader_is_killed(self) -> None:
         quorum = self.start_quorum(3)
         port = quorum.reserve_port()
-        broker = self.start_pulsar(quorum, port)
+        broker, _ = self.start_pulsar(quorum, port, f"kvorum://{quorum.endpoints}/pulsar")
         sender = java(quorum, "Traffic", f"pulsar://127.0.0.1:{port}", "send", log_level="warn")
 
         def await_new_ledgers() -> None:
