@@ -2,21 +2,23 @@ kvorum_binary(failure_driver SOURCES failure_driver.cc DEPS kvorum_client)
 target_compile_options(failure_driver PRIVATE ${KVORUM_TEST_OPTIONS})
 add_dependencies(tested failure_driver)
 
-function(failures_test library)
-  add_test(NAME failures_${library}_test
-           COMMAND ${ARGN} ${CMAKE_CURRENT_SOURCE_DIR}/failures_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${library})
-  set_tests_properties(failures_${library}_test PROPERTIES LABELS integration TIMEOUT 1200 SKIP_RETURN_CODE 77)
+function(contract_test table library)
+  add_test(NAME ${table}_${library}_test
+           COMMAND ${ARGN} ${CMAKE_CURRENT_SOURCE_DIR}/${table}_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${library})
+  set_tests_properties(${table}_${library}_test PROPERTIES LABELS integration TIMEOUT 1200 SKIP_RETURN_CODE 77)
 endfunction()
 
-failures_test(cpp)
-if(NOT KVORUM_SANITIZE)  # they test no C++
-  failures_test(python)
-  failures_test(java)
-  failures_test(go ${PROJECT_SOURCE_DIR}/tests/go/with_go.sh)
-  set_tests_properties(failures_java_test PROPERTIES FIXTURES_REQUIRED java)
-  set_tests_properties(failures_go_test PROPERTIES FIXTURES_REQUIRED go)
-  kvorum_extended_tests(failures_java_test failures_go_test)
-endif()
+foreach(table failures conditions)
+  contract_test(${table} cpp)
+  if(NOT KVORUM_SANITIZE)  # they test no C++
+    contract_test(${table} python)
+    contract_test(${table} java)
+    contract_test(${table} go ${PROJECT_SOURCE_DIR}/tests/go/with_go.sh)
+    set_tests_properties(${table}_java_test PROPERTIES FIXTURES_REQUIRED java)
+    set_tests_properties(${table}_go_test PROPERTIES FIXTURES_REQUIRED go)
+    kvorum_extended_tests(${table}_java_test ${table}_go_test)
+  endif()
+endforeach()
 
 add_test(NAME denied_stream_test
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/denied_stream_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})

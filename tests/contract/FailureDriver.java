@@ -1,18 +1,24 @@
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Scanner;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executors;
+import java.util.stream.IntStream;
 import kvorum.client.BrokerOptions;
 import kvorum.client.BrokerSession;
 import kvorum.client.ClientSession;
 import kvorum.client.ControllerClient;
 import kvorum.client.Endpoints;
+import kvorum.client.Grant;
 import kvorum.client.Kvorum;
 import kvorum.client.KvorumException;
 import kvorum.client.MetadataCache;
 import kvorum.client.MetadataWatcher;
 import kvorum.client.Node;
 import kvorum.client.NodeOptions;
+import kvorum.client.Range;
+import kvorum.client.ScanOptions;
 import kvorum.v1.EntryOuterClass.GetEntryRequest;
 import kvorum.v1.EntryOuterClass.PutEntryRequest;
 import kvorum.v1.Quorum.AddVoterRequest;
@@ -52,16 +58,51 @@ public final class FailureDriver {
     }
   }
 
+  private static String runCondition(ControllerClient client, String condition) {
+    Kvorum kv = Kvorum.using(client);
+    switch (condition) {
+      case "slow_link" -> kv.put("key", "");
+      case "full_link" -> {
+        var watches = IntStream.range(0, 4).mapToObj(i -> kv.watch("key", event -> { })).toList();
+        kv.put("key", "");
+        watches.forEach(MetadataWatcher::close);
+      }
+      case "held_link" -> {
+        var threads = Executors.newFixedThreadPool(8);
+        IntStream.range(0, 80)
+            .mapToObj(i -> CompletableFuture.runAsync(() -> kv.put("key", ""), threads))
+            .toList().forEach(CompletableFuture::join);
+        threads.shutdown();
+      }
+      case "many_keys" -> kv.getMany(IntStream.range(0, 1001).mapToObj(String::valueOf).toList());
+      case "zero_limit" -> kv.scan(Range.all(), new ScanOptions().limit(0));
+      case "minus_load", "nan_load" -> {
+        try (var node = new Node(client, new NodeOptions("localhost:1", "shards"), LONG)) {
+          node.addLoad(new Grant("shards", 0, 1), condition.equals("nan_load") ? Double.NaN : -1);
+        }
+      }
+      default -> {
+        return "absent";
+      }
+    }
+    return "ok";
+  }
+
   private static void report(String operation, String addresses, String seconds) {
     String result = "fail";
     try (var endpoints = Endpoints.plaintext(addresses)) {
-      runUntilFailure(new ControllerClient(endpoints).withTimeout(LONG), operation,
-          Duration.ofSeconds(Long.parseLong(seconds)));
+      var client = new ControllerClient(endpoints);
+      var time = Duration.ofSeconds(Long.parseLong(seconds));
+      if (operation.contains("_")) {
+        result = runCondition(client.withTimeout(time), operation);
+      } else {
+        runUntilFailure(client.withTimeout(LONG), operation, time);
+      }
     } catch (KvorumException e) {
       boolean isUnknown =
           operation.matches("write|voter") && e.outcome() == KvorumException.Outcome.UNKNOWN;
       result = (isUnknown ? "unknown " : "fail ") + e.getMessage();
-    } catch (CompletionException e) {
+    } catch (CompletionException | IllegalArgumentException e) {
       result = "fail " + e.getMessage();
     }
     System.out.print(addresses + " " + result + "\n");

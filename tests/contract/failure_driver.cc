@@ -1,10 +1,14 @@
 // Runs operations of the C++ library for failures_test.py, which describes the protocol.
 #include <chrono>
+#include <cmath>
 #include <cstdio>
 #include <functional>
+#include <future>
 #include <iostream>
+#include <memory>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "client/broker_session.h"
 #include "client/kvorum.h"
@@ -66,6 +70,64 @@ std::string RunInBackground(Kvorum& kvorum, const std::string& operation, second
   return AwaitFailure([&] { return session.status().fatal_error; });
 }
 
+template <typename T>
+std::string ResultOf(const Result<T>& result) {
+  return result.ok() ? "ok" : "fail " + ToText(result.error());
+}
+
+std::string PutFromEightThreads(Kvorum& kvorum) {
+  const auto put_ten_times = [&kvorum] {
+    std::string result = "ok";
+    for (int i = 0; i < 10 && result == "ok"; ++i) {
+      result = ResultOf(kvorum.Put("key", ""));
+    }
+    return result;
+  };
+  std::vector<std::future<std::string>> threads(8);
+  for (std::future<std::string>& thread : threads) {
+    thread = std::async(std::launch::async, put_ten_times);
+  }
+  for (std::future<std::string>& thread : threads) {
+    if (std::string result = thread.get(); result != "ok") {
+      return result;
+    }
+  }
+  return "ok";
+}
+
+std::string RunCondition(const std::string& condition, const std::string& endpoints, seconds time) {
+  const auto kvorum = Kvorum::Connect(endpoints, {.client = {.timeout = time}}).value();
+  if (condition == "slow_link" || condition == "full_link") {
+    std::vector<std::unique_ptr<EntryWatch>> watches(condition == "full_link" ? 4 : 0);
+    for (std::unique_ptr<EntryWatch>& watch : watches) {
+      watch = kvorum->Watch("key", [](const EntryEvent& /*event*/) {}).value();
+    }
+    return ResultOf(kvorum->Put("key", ""));
+  }
+  if (condition == "held_link") {
+    return PutFromEightThreads(*kvorum);
+  }
+  if (condition == "many_keys") {
+    return ResultOf(kvorum->GetMany(std::vector<std::string>(1'001, "key")));
+  }
+  if (condition == "zero_limit") {
+    return ResultOf(kvorum->Scan({.limit = 0}));
+  }
+  if (condition == "delete_ttl") {
+    return ResultOf(kvorum->Delete("key", {.ttl = time}));
+  }
+  Node node(kvorum->client(), {.address = "localhost:1", .topics = {"shards"}}, time);
+  if (const std::optional<CallError> invalid = node.Start()) {
+    return "fail " + ToText(*invalid);
+  }
+  std::optional<Grant> grant;
+  while (!(grant = node.GrantFor("shards", "key")).has_value()) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
+  node.AddLoad(*grant, condition == "nan_load" ? std::nan("") : -1);
+  return "ok";
+}
+
 std::string RunUntilFailure(const std::string& operation, const std::string& endpoints,
                             seconds time) {
   const auto kvorum = Kvorum::Connect(endpoints, {.client = {.timeout = kLong}}).value();
@@ -95,8 +157,9 @@ int main() {
   std::string endpoints;
   for (int time = 0; std::cin >> operation >> endpoints >> time;) {
     std::thread([operation, endpoints, time] {
-      const std::string result =
-          kvorum::client::RunUntilFailure(operation, endpoints, std::chrono::seconds(time));
+      const auto run = operation.find('_') == std::string::npos ? kvorum::client::RunUntilFailure
+                                                                : kvorum::client::RunCondition;
+      const std::string result = run(operation, endpoints, std::chrono::seconds(time));
       std::printf("%s %s\n", endpoints.c_str(), result.c_str());
       std::fflush(stdout);
     }).detach();

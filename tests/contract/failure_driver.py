@@ -1,8 +1,11 @@
 #!/usr/bin/python3
 """Runs operations of the Python library for failures_test.py, which describes the protocol."""
+import contextlib
+import math
 import os
 import sys
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import kvorum
 from kvorum import v1
@@ -36,11 +39,41 @@ def run_until_failure(client: kvorum.Client, operation: str, seconds: float) -> 
                 list(broker)
 
 
+def run_condition(client: kvorum.Client, condition: str) -> str:
+    match condition:
+        case "slow_link":
+            client.put("key", "")
+        case "full_link":
+            with contextlib.ExitStack() as watches:
+                for _ in range(4):
+                    watches.enter_context(client.watch("key"))
+                client.put("key", "")
+        case "held_link":
+            with ThreadPoolExecutor(8) as threads:
+                list(threads.map(lambda _: client.put("key", ""), range(80)))
+        case "many_keys":
+            client.get_many(map(str, range(1001)))
+        case "zero_limit":
+            client.scan(limit=0)
+        case "minus_load" | "nan_load":
+            node = kvorum.Node(client, address="localhost:1", topics=["shards"])
+            node.add_load(kvorum.Grant("shards", 0, 1), -1 if condition == "minus_load" else math.nan)
+        case _:
+            return "absent"
+    return "ok"
+
+
 def report(operation: str, endpoints: str, seconds: str) -> None:
     result = "fail"
-    with kvorum.Client(endpoints, timeout=120) as client:
+    is_condition = "_" in operation
+    with kvorum.Client(endpoints, timeout=float(seconds) if is_condition else 120) as client:
         try:
-            run_until_failure(client, operation, float(seconds))
+            if is_condition:
+                result = run_condition(client, operation)
+            else:
+                run_until_failure(client, operation, float(seconds))
+        except ValueError as error:
+            result = f"fail {error}"
         except kvorum.CallError as error:
             is_unknown = operation in ("write", "voter") and error.outcome == "unknown"
             result = f"{'unknown' if is_unknown else 'fail'} {error}"

@@ -50,13 +50,14 @@ class Observer:
         # A session is renewed after a third of its TTL. Go warns about a lock only after the client's timeout.
         seconds = {"session": 15, "lock": 1}.get(case.operation, 120) if waits_for_a_timer(case) else 120
         with contextlib.closing(ScriptedController(case, has_warned)) as controller:
-            result = self._run(case.operation, controller.endpoints, seconds)
+            result = self.run(case.operation, controller.endpoints, seconds)
         if controller.reaction:
             return controller.reaction
         is_explained = controller.has_failed and (MESSAGE in result or case.operation == "session")
         return result.split()[0] if is_explained or result.startswith("absent") else f"the unexpected result: {result}"
 
-    def _run(self, operation: str, endpoints: str, seconds: int) -> str:
+    def run(self, operation: str, endpoints: str, seconds: int) -> str:
+        """Returns the driver's result. Concurrent operations need different endpoints."""
         with self._lock:
             start = len(self._driver.lines)  # an earlier case may have had the same port
             print(operation, endpoints, seconds, file=self._driver.popen.stdin, flush=True)

@@ -57,7 +57,7 @@ def _documented_errors() -> dict[str, tuple[str, dict[str, str]]]:
 ERRORS = _documented_errors()
 
 
-def _abort(context: Any, origin: str, status: str, message: str) -> None:
+def abort(context: Any, origin: str, status: str, message: str) -> None:
     code = status
     if origin == "controller":
         code, facts = ERRORS[status]
@@ -119,7 +119,7 @@ class ScriptedController(grpc.GenericRpcHandler):  # type: ignore[misc]
         if is_served:
             yield response
         if failure is not None:
-            _abort(context, *failure)
+            abort(context, *failure)
 
     def _advance(self, method: str, request: bytes, forwards: bool) -> tuple[bool, tuple[str, str, str] | None]:
         """Returns whether to send the response, and the origin, status and message of the error that follows."""
