@@ -24,7 +24,6 @@ endfunction()
 brokers_test(broker_cpp_test broker_test.py $<TARGET_FILE:small_broker>)
 brokers_test(broker_python_test broker_test.py ${PROJECT_SOURCE_DIR}/client/examples/broker.py)
 brokers_test(broker_node_test node_broker_test.sh ${CMAKE_CURRENT_BINARY_DIR}/node)
-brokers_test(broker_go_test go_broker_test.sh ${CMAKE_CURRENT_BINARY_DIR}/go)
 brokers_test(cpp_scenarios_test compiled_scenarios_test.py scenario_steps)
 brokers_test(pages_test pages_test.py)
 foreach(subject client metadata scripted package lifecycle scenarios callbacks setup)
@@ -34,5 +33,4 @@ if(NOT KVORUM_SANITIZE)  # it tests no C++
   brokers_test(python_pypi_test python_pypi_test.py ${CMAKE_CURRENT_BINARY_DIR}/pip)
   set_tests_properties(python_pypi_test PROPERTIES LABELS slow)
 endif()
-set_tests_properties(broker_go_test PROPERTIES LABELS slow)  # it compiles gRPC for Go
 kvorum_extended_tests(broker_node_test python_package_test)

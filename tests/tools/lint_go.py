@@ -1,14 +1,12 @@
 """The part of lint.py that compiles Go code, and checks it with gofmt, go vet and staticcheck."""
 import os
 import re
-import shutil
 import subprocess
 from pathlib import Path
 from typing import Iterator
 
 ROOT = Path(__file__).resolve().parents[2]
 CLIENT = ROOT / "client/go"
-EXAMPLE_BROKER = ROOT / "client/examples/go"
 # With the flags of tests/go/build.sh, Go reuses the packages that the tests have compiled.
 TOOL_FLAGS = "-buildvcs=false -trimpath"
 CODE_FLAGS = f"{TOOL_FLAGS} -race"
@@ -42,8 +40,5 @@ def check(files: list[Path], scratch: Path) -> Iterator[str]:
     for module, code in sorted(set(map(unit_of, files))):
         if (module, code) == (CLIENT, "./..."):
             yield from problems(module, "./generate.sh", "--check")
-        if module == EXAMPLE_BROKER:  # its stubs are not committed
-            module = shutil.copytree(module, scratch / module.relative_to(ROOT))
-            yield from problems(module, "./generate.sh", ROOT / "protos")
         for command in (["go", "build", "-o", os.devnull], ["go", "vet"], [str(scratch / "staticcheck")]):
             yield from problems(module, *command, code, GOFLAGS=CODE_FLAGS)
