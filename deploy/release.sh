@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Builds the release artifacts: the archive, Debian packages, the image, checksums, and release notes
-# with the user-visible changes and the steps to upgrade and roll back.
+# Builds the release artifacts: the archive, Debian packages, the image, the Python and Java libraries,
+# checksums, and release notes with the user-visible changes and the steps to upgrade and roll back.
 #   1. Set the version in CMakeLists.txt, client/java/{,pulsar/}pom.xml and deploy/helm/kvorum/Chart.yaml.
 #   2. git tag -a v0.5.0 --cleanup=whitespace -F FILE    FILE lists the changes, in Markdown
 #   3. deploy/release.sh [--without-image] [DIR]      at that tag; default: build/release-0.5.0
@@ -48,6 +48,7 @@ out=$(cd "$caller_dir" && realpath -m "${1:-$root/build/release-$version}")
 deploy/conda.sh true
 deploy/packages.sh "$out"
 archive=$(deploy/archive.sh "$out")
+deploy/libraries.sh "$out"
 
 image=kvorum-$version-image.tar.gz
 kafka_image=kvorum-kafka-$version-image.tar.gz
@@ -72,6 +73,9 @@ page() {
     echo "|---|---|"
     echo "| \`${archive##*/}\` | the programs and their libraries for any $(uname -m) Linux with glibc 2.34 or later, systemd units, manifests for Kubernetes, alerts for Prometheus and a dashboard for Grafana |"
     echo "| \`kvorum_${version}_*.deb\`, \`kvorum-client_…\`, \`kvorum-dev_…\` | for $system: the controller, \`kvorumctl\`, the C++ client library. They use Debian's gRPC, which has known denial-of-service vulnerabilities; see \`SECURITY.md\` |"
+    echo "| \`kvorum-$version-py3-none-any.whl\`, \`kvorum-$version.tar.gz\` | the Python client, as a wheel and as a source archive: \`pip install FILE\` |"
+    echo "| \`kvorum-client-$version*.jar\`, \`kvorum-client-$version.pom\` | the Java client, with its sources and documentation: \`mvn install:install-file -Dfile=JAR -DpomFile=POM\` |"
+    echo "| \`kvorum-pulsar-$version.jar\` | the provider for Apache Pulsar |"
     ((!with_image)) || echo "| \`$image\` | the image \`kvorum:$version\`: \`gunzip -k $image && docker load -i ${image%.gz}\` |"
     ((!with_image)) || echo "| \`$kafka_image\` | the image \`kvorum-kafka:$version\`, which replaces Kafka's image for controllers |"
     echo "| \`SHA256SUMS\` | \`sha256sum --check --ignore-missing SHA256SUMS\` |"
@@ -80,7 +84,7 @@ page() {
     sed -E 's/^#/##/; s/\[([^]]*)\]\([^)]*\)/\1/g' docs/operations/upgrade.md
 }
 page >"$out"/README.md
-(cd "$out" && sha256sum -- *.deb *.tar.gz README.md >SHA256SUMS)
+(cd "$out" && sha256sum -- *.deb *.tar.gz *.whl *.jar *.pom README.md >SHA256SUMS)
 [[ -n $go_commit ]] || git tag --no-sign "$go_tag"
 echo
 echo "$out:"

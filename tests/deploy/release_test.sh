@@ -42,9 +42,9 @@ mkdir -p docs/operations
 echo '# Upgrade' >docs/operations/upgrade.md
 cat >deploy/archive.sh <<'END'
 #!/bin/sh
-mkdir -p "$1" && touch "$1/kvorum.deb" "$1/kvorum.tar.gz" && echo "$1/kvorum.tar.gz"
+mkdir -p "$1" && for type in deb tar.gz whl jar pom; do touch "$1/kvorum.$type"; done && echo "$1/kvorum.tar.gz"
 END
-echo '#!/bin/sh' | tee deploy/conda.sh >deploy/packages.sh
+echo '#!/bin/sh' | tee deploy/conda.sh deploy/libraries.sh >deploy/packages.sh
 chmod +x deploy/*.sh
 git add .
 git commit -qm third
