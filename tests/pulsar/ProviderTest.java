@@ -15,12 +15,14 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.LongStream;
 import kvorum.client.Kvorum;
 import kvorum.v1.EntryOuterClass.GetEntryRequest;
 import kvorum.v1.Session.CloseSessionRequest;
 import org.apache.pulsar.metadata.api.MetadataStoreConfig;
 import org.apache.pulsar.metadata.api.MetadataStoreException;
+import org.apache.pulsar.metadata.api.NotificationType;
 import org.apache.pulsar.metadata.api.Stat;
 import org.apache.pulsar.metadata.api.extended.CreateOption;
 import org.apache.pulsar.metadata.api.extended.MetadataStoreExtended;
@@ -198,12 +200,19 @@ public class ProviderTest {
     String path = "/ledgers/available/bookie:3181";
     var ephemeral = EnumSet.of(CreateOption.Ephemeral);
     CompletableFuture<Stat> registered;
+    var isDeletionReported = new AtomicBoolean();
+    store.registerListener(notification -> {
+      if (notification.getType() == NotificationType.Deleted) {
+        isDeletionReported.set(true);
+      }
+    });
     try (var crashed = open()) {
       crashed.put(path, DATA, Optional.of(-1L), ephemeral).join();
       registered = store.put(path, DATA, Optional.of(-1L), ephemeral);
       expectThrows(TimeoutException.class, () -> registered.get(1, TimeUnit.SECONDS));
     }
     assertTrue(registered.join().isCreatedBySelf());
+    assertTrue(isDeletionReported.get());
   }
 
   @Test

@@ -31,6 +31,7 @@ public final class KvorumMetadataStore extends AbstractMetadataStore {
   private final RecentPaths checkedPaths = new RecentPaths(Duration.ofMinutes(15));
   /** ZooKeeper keeps an empty parent for up to a minute, and Pulsar relies on deleting it. */
   private final RecentPaths emptiedParents = new RecentPaths(Duration.ofMinutes(1));
+  private final BookieRegistrations bookies = new BookieRegistrations();
   private volatile Optional<MetadataEventSynchronizer> synchronizer;
   // Set once, by start.
   private Connection connection;
@@ -152,12 +153,12 @@ public final class KvorumMetadataStore extends AbstractMetadataStore {
           path, () -> noteWritten(tree.createSequential(sequences, path, value, isEphemeral)));
     }
     boolean registersBookie = isEphemeral && version.equals(Optional.of(Tree.NO_VERSION))
-        && BookieRegistration.isAt(path);
+        && BookieRegistrations.isAt(path);
     return operations.put(path, List.of(value, version, isEphemeral), () -> {
       if (!registersBookie) {
         return noteWritten(tree.put(path, value, version, isEphemeral));
       }
-      BookieRegistration.awaitVacancy(connection, path, value);
+      bookies.awaitVacancy(connection, path, value);
       return noteWritten(new Tree(connection).put(path, value, version, true));
     });
   }
@@ -178,7 +179,10 @@ public final class KvorumMetadataStore extends AbstractMetadataStore {
         receivedNotification(new Notification(type, path));
       } else {
         invalidateAncestors(path);
-        receivedNotification(new Notification(type, path));
+        var delivered = receivedNotification(new Notification(type, path));
+        if (type == NotificationType.Deleted) {
+          delivered.thenRun(() -> bookies.noteDeleted(path));
+        }
         notifyParentChildrenChanged(path);
       }
     }
