@@ -12,7 +12,7 @@ from difficult_network import NETWORKS
 from failures_test import Observer, start_driver
 from harness import Quorum
 
-TIMEOUT_S = 60
+TIMEOUT_S = 30  # also a node's lease, so it must not exceed max-lease-ms
 
 
 def expected_outcomes(library: str) -> dict[str, str]:

@@ -122,6 +122,9 @@ std::string RunCondition(const std::string& condition, const std::string& endpoi
   }
   std::optional<Grant> grant;
   while (!(grant = node.GrantFor("shards", "key")).has_value()) {
+    if (!node.error().empty()) {
+      return "fail " + node.error();
+    }
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
   }
   node.AddLoad(*grant, condition == "nan_load" ? std::nan("") : -1);
