@@ -11,7 +11,7 @@ from failure_table import ONLY_AFTER, Case
 from harness import TOP
 
 sys.path.insert(0, str(TOP / "client/python"))
-from kvorum import v1  # noqa: E402
+from kvorum import v1 as v1  # noqa: E402
 from kvorum.v1.rpc_error_details_pb2 import ErrorInfo  # noqa: E402
 from kvorum.v1.rpc_status_pb2 import Status  # noqa: E402
 

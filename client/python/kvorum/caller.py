@@ -39,18 +39,18 @@ class Caller(Methods):
                     endpoint: str = "", attempt_s: float | None = None) -> Response:
         """`attempt_s` gives all attempts the same time limit. By default, the limit doubles after each timeout."""
         start, grows = time.monotonic(), attempt_s is None
-        attempt_s = ATTEMPT_S if attempt_s is None else attempt_s
+        first_s: float = ATTEMPT_S if attempt_s is None else attempt_s
         deadline = start + seconds("timeout", self.timeout if timeout is None else timeout)
         sent: Any = self._complete(method, request)
         wait: Any = getattr(sent, "options", sent)
         if getattr(wait, "wait", 0) > v1.WAIT_COMMITTED:
-            attempt_s = math.inf  # waiting for brokers can take long
+            first_s = math.inf  # waiting for brokers can take long
         elif isinstance(request, v1.AcquireLockRequest):
-            attempt_s += max(request.wait_timeout.ToMilliseconds() / 1000, 0)
+            first_s += max(request.wait_timeout.ToMilliseconds() / 1000, 0)
         pinned = endpoint and parse_endpoints([endpoint])[0]
-        plan = Plan(method.path, sent.SerializeToString(), method.kind, deadline, attempt_s, pinned,
+        plan = Plan(method.path, sent.SerializeToString(), method.kind, deadline, first_s, pinned,
                     sent if method.kind is Kind.ONCE else None, grows=grows)
-        if self._batching and not pinned and attempt_s == ATTEMPT_S:
+        if self._batching and not pinned and first_s == ATTEMPT_S:
             plan.may_batch = may_batch(method.path, sent, len(plan.request))
         response = await self._send(method, plan)
         if isinstance(request, v1.ListEntriesRequest):

@@ -61,7 +61,7 @@ final class PulsarRelease {
   }
 
   private static MetadataStoreException unsupported(String detail) {
-    return new MetadataStoreException("this release of Pulsar does not work with Kvorum's provider ("
-        + detail + "); the provider supports Pulsar " + SUPPORTED);
+    return new MetadataStoreException("Kvorum's provider does not work with this Pulsar ("
+        + detail + "); it supports Pulsar " + SUPPORTED);
   }
 }
