@@ -205,16 +205,27 @@
             <executions><execution><goals><goal>jar-no-fork</goal></goals></execution></executions>
           </plugin>
           <plugin>
-            <artifactId>maven-javadoc-plugin</artifactId>
-            <version>3.11.2</version>
-            <configuration>
-              <subpackages>kvorum.client</subpackages>
-              <doclint>none</doclint>
-              <!-- This puts the licence into the jar. -->
-              <javadocDirectory>${output}/classes/META-INF</javadocDirectory>
-              <docfilessubdirs>true</docfilessubdirs>
-            </configuration>
-            <executions><execution><goals><goal>jar</goal></goals></execution></executions>
+            <artifactId>maven-antrun-plugin</artifactId>
+            <executions>
+              <!-- Unlike Maven's own plugin, this can leave out the generated messages. -->
+              <execution>
+                <id>javadoc</id>
+                <phase>package</phase>
+                <goals><goal>run</goal></goals>
+                <configuration>
+                  <target>
+                    <property name="docs" value="${output}/${project.build.finalName}-javadoc.jar"/>
+                    <javadoc sourcepath="${project.build.sourceDirectory}" destdir="${output}/javadoc"
+                             classpathref="maven.compile.classpath" encoding="UTF-8"
+                             additionalparam="-Xdoclint:none" failonerror="true"/>
+                    <jar destfile="${docs}" basedir="${output}/javadoc">
+                      <metainf dir="${output}/classes/META-INF" includes="LICENSE"/>
+                    </jar>
+                    <attachartifact file="${docs}" classifier="javadoc" type="jar"/>
+                  </target>
+                </configuration>
+              </execution>
+            </executions>
           </plugin>
         </plugins>
       </build>
