@@ -74,6 +74,12 @@ class ServiceIsolationTest(unittest.TestCase):
         self.assert_refused(jobs.claim_partitions, v1.ClaimPartitionsRequest(**other, lease=lease))
         self.assertEqual(self.grants("carts"), before)
 
+    def test_a_service_cannot_end_the_lease_of_an_unregistered_node(self) -> None:
+        other = self.identity("carts")
+        self.quorum.ctl("broker", "unregister", str(other["broker_id"]), "--yes")
+        self.assert_refused(self.clients["jobs"].claim_partitions, v1.ClaimPartitionsRequest(
+            **other, lease={"seconds": LEASE_S}, has_exited=True, highest_token=2**63 - 1))
+
     def test_a_node_reads_only_its_partitions_and_delays_no_write(self):
         selection = {"hosted_by_node": self.identity("jobs")["broker_id"], "topic_names": ["jobs"]}
         self.quorum.ctl("credential", "set", "someone", "--password-file=-", "--wait=applied", stdin="a long password")

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "client/common/text/utf8.h"
@@ -146,23 +147,47 @@ class Bench {
 
  private:
   absl::Status CheckBroker(const Permission& need) const {
-    const bool may_be_node = need.admits_ephemeral_node && need.broker >= kFirstEphemeralId;
-    const Broker* node = may_be_node ? grounds_.brokers.Find(need.broker) : nullptr;
-    if (!may_be_node || (node != nullptr && !node->is_ephemeral)) {
+    const auto check_fixed_id = [&] {
       return authorizer_.AllowsToBe(need.broker) ? absl::OkStatus() : Refuse(need);
+    };
+    if (!need.lease.has_value() || need.broker < kFirstEphemeralId) {
+      return check_fixed_id();
     }
-    const v1::LeaseRecord* lease =
-        node == nullptr ? nullptr : grounds_.claims.FindLease(node->epoch);
-    if (lease == nullptr) {
-      return absl::OkStatus();  // the command fails, which tells the node to register again
+    // A lease can outlive its registration, so the one that the call names comes first.
+    const Broker* node = grounds_.brokers.Find(need.broker);
+    const v1::LeaseRecord* lease = grounds_.claims.FindLease(*need.lease);
+    if (lease == nullptr || lease->broker_id() != need.broker.value()) {
+      lease = node == nullptr ? nullptr : grounds_.claims.FindLease(node->epoch);
     }
-    if (!lease->principal().empty() && !caller_.HasPrincipal(lease->principal())) {
+    if (node != nullptr && !node->is_ephemeral &&
+        (lease == nullptr || lease->principal().empty())) {
+      return check_fixed_id();
+    }
+    // Without a lease the command fails, which tells the node to register again.
+    return lease == nullptr ? absl::OkStatus() : CheckLease(need, *lease, node);
+  }
+
+  // `node` is null if the lease has lost its registration.
+  absl::Status CheckLease(const Permission& need, const v1::LeaseRecord& lease,
+                          const Broker* node) const {
+    if (!lease.principal().empty() && !caller_.HasPrincipal(lease.principal())) {
       Tell(need);
       return MakeError(ErrorReason::CLUSTER_AUTHORIZATION_FAILED,
                        fmt::format("{} did not register node {}, and cannot act for it",
                                    caller_.principal, need.broker));
     }
-    for (const std::string& topic : node->topics) {
+    const BrokerEpoch epoch(lease.broker_epoch());
+    std::set<std::string> topics;
+    if (node != nullptr && node->epoch == epoch) {
+      topics.insert(node->topics.begin(), node->topics.end());
+    } else if (!authorizer_.AllowsToBe(need.broker)) {
+      // The lease of a stopping node names no topics, but can still have claims.
+      topics.insert(lease.topics().begin(), lease.topics().end());
+      for (const Claim* claim : grounds_.claims.OfLease(epoch)) {
+        topics.insert(claim->topic_name);
+      }
+    }
+    for (const std::string& topic : topics) {
       if (const Permission serving = PermissionToServe(topic); !IsAllowed(serving)) {
         return Refuse(serving);
       }

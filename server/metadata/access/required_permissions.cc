@@ -324,7 +324,7 @@ void AppendPermissions(const v1::AllocateProducerIdsRequest& request, RequiredPe
 void AppendPermissions(const v1::ClaimPartitionsRequest& request, RequiredPermissions& needs) {
   needs.Add({.level = v1::AccessRule::AS_BROKER,
              .broker = BrokerId(request.broker_id()),
-             .admits_ephemeral_node = true});
+             .lease = BrokerEpoch(request.broker_epoch())});
 }
 void AppendPermissions(const v1::HeartbeatRequest& request, RequiredPermissions& needs) {
   needs.AddBroker(request.broker_id());

@@ -44,7 +44,8 @@ struct Permission {
   std::optional<Uuid> topic_id = std::nullopt;  // identifies a topic instead of `name`
   // Used by AS_BROKER.
   BrokerId broker{};
-  bool admits_ephemeral_node = false;  // its own rules apply if `broker` is one
+  // If it is set, the call can change this lease, and `broker` can be an ephemeral node.
+  std::optional<BrokerEpoch> lease = std::nullopt;
   bool only_if_restored = false;  // it applies only to a cluster that was restored from a backup
   // If true, it applies only if the entry `name` exists and is not already ephemeral and the
   // caller's.
