@@ -162,7 +162,8 @@ func (k *leaseKeeper) register(ctx context.Context) (err error) {
 		return err
 	}
 	if k.witness != nil {
-		k.witness.announce(k.registration.GetEphemeralId(), k.registration.BrokerEpoch, k.config.Lease)
+		k.witness.announce(k.registration.GetHeader().GetClusterId(), k.registration.GetEphemeralId(),
+			k.registration.BrokerEpoch, k.config.Lease)
 	}
 	stream, endStream := context.WithCancel(k.life)
 	k.incarnation, k.leaseStart, k.endStream = uuid.New(), time.Now(), endStream

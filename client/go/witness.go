@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -60,8 +61,8 @@ func (w *witness) hold(ctx context.Context, conn net.Conn) {
 }
 
 // announce names a new registration. It waits only briefly for a witness that does not read.
-func (w *witness) announce(id int32, epoch int64, lease time.Duration) {
-	line := fmt.Sprintf("%d %d %d\n", id, epoch, lease.Milliseconds())
+func (w *witness) announce(clusterID string, id int32, epoch int64, lease time.Duration) {
+	line := fmt.Sprintf("0 %d 1\n%d %d %d\n", PartitionFor(clusterID, math.MaxInt32), id, epoch, lease.Milliseconds())
 	w.line.Store(&line)
 	ctx, written := context.WithCancel(context.Background())
 	go func() {

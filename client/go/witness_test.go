@@ -58,9 +58,11 @@ func TestClusterWitnessIsConnectedUntilTheLastHandlerHasReturned(t *testing.T) {
 		t.Fatal(err)
 	}
 	var expected string
-	for _, broker := range must(v1.NewBrokerServiceClient(client).ListBrokers(t.Context(), &v1.ListBrokersRequest{})).Brokers {
+	list := must(v1.NewBrokerServiceClient(client).ListBrokers(t.Context(), &v1.ListBrokersRequest{}))
+	for _, broker := range list.Brokers {
 		if broker.Name == "witnessed" {
-			expected = fmt.Sprintln(broker.BrokerId, broker.BrokerEpoch, 30000)
+			expected = fmt.Sprintln(0, kvorum.PartitionFor(list.Header.ClusterId, math.MaxInt32), 1) +
+				fmt.Sprintln(broker.BrokerId, broker.BrokerEpoch, 30000)
 		}
 	}
 	listener := must(net.Listen("unix", path))
@@ -69,7 +71,8 @@ func TestClusterWitnessIsConnectedUntilTheLastHandlerHasReturned(t *testing.T) {
 	accept := func() net.Conn {
 		conn := must(listener.Accept())
 		check(conn.SetDeadline(time.Now().Add(time.Minute)))
-		if line := must(bufio.NewReader(conn).ReadString('\n')); line != expected {
+		reader := bufio.NewReader(conn)
+		if line := must(reader.ReadString('\n')) + must(reader.ReadString('\n')); line != expected {
 			t.Fatalf("got %q instead of %q", line, expected)
 		}
 		return conn

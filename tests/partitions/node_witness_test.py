@@ -12,6 +12,7 @@ import unittest
 from pathlib import Path
 
 from fleet import Member, start_witness
+from harness import Quorum
 from harness.grpc_fork import FORK_HANGS
 from node_test import LANGUAGE, LONG_LEASE_S, SHORT_LEASE_S, Scenario
 
@@ -83,6 +84,16 @@ class WitnessTest(Scenario):
         self.quorum.start(1)
         self.witness.expect("reported the exit")
         self.fleet.await_shares(b, count=2)
+
+    def test_a_witness_of_another_cluster_reports_nothing(self) -> None:
+        """Equal ids and epochs are likely in two new clusters, so such a report could end a running node's lease."""
+        witness = start_witness(self.enterContext(Quorum(self.quorum.bin_dir, size=1)), self.path)
+        a = self.fleet.add(LANGUAGE, SHORT_LEASE_S, traits="ephemeral", witness=self.path)
+        self.fleet.create_shards(1)
+        self.fleet.await_shares(a, count=1)
+        self.await_connection()
+        a.kill()
+        witness.expect("cannot report the exit.*the node is not in cluster")
 
     def test_only_a_flag_opens_the_socket_to_its_group(self) -> None:
         for flags, mode in (([], 0o600), (["--allow-group"], 0o660)):

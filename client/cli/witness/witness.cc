@@ -81,23 +81,65 @@ class ExitReporter {
     } while (Pause(std::chrono::seconds(3)));
   }
 
-  void SendReport(const WitnessedLease& node) {
+  static std::string NameOf(const WitnessedLease& node) {
+    return fmt::format("node {} with epoch {}", node.id, node.epoch);
+  }
+
+  // Returns the id of the node's cluster, or an error if the controllers belong to another.
+  Result<std::string> FindCluster(const WitnessedLease& node) {
+    if (!node.cluster.has_value()) {
+      return std::string();
+    }
+    {
+      const std::scoped_lock lock(mutex_);
+      if (FingerprintOfCluster(cluster_id_) == node.cluster) {
+        return cluster_id_;
+      }
+    }
+    const auto cluster = context_.client->DescribeCluster({}, ShortCall());
+    if (!cluster.ok()) {
+      return cluster.error();
+    }
+    const std::string& id = cluster->header().cluster_id();
+    if (FingerprintOfCluster(id) != node.cluster) {
+      return LocalError(
+          grpc::StatusCode::FAILED_PRECONDITION,
+          fmt::format("the node is not in cluster {}; give the witness the node's endpoints", id));
+    }
+    const std::scoped_lock lock(mutex_);
+    return cluster_id_ = id;
+  }
+
+  Result<v1::ClaimPartitionsResponse> Send(const WitnessedLease& node) {
+    const Result<std::string> cluster_id = FindCluster(node);
+    if (!cluster_id.ok()) {
+      return cluster_id.error();
+    }
     v1::ClaimPartitionsRequest request;
+    request.set_cluster_id(*cluster_id);
     request.set_broker_id(node.id);
     request.set_broker_epoch(node.epoch);
     *request.mutable_lease() =
         google::protobuf::util::TimeUtil::MillisecondsToDuration(node.lease.count());
     request.set_highest_token(std::numeric_limits<int64_t>::max());
     request.set_has_exited(true);
-    const std::string name = fmt::format("node {} with epoch {}", node.id, node.epoch);
+    return context_.client->ClaimPartitions(request, ShortCall());
+  }
+
+  static bool HasEnded(const CallError& error) {
+    return error.reason == v1::BROKER_ID_NOT_REGISTERED || error.reason == v1::STALE_BROKER_EPOCH;
+  }
+
+  void SendReport(const WitnessedLease& node) {
+    const std::string name = NameOf(node);
     const auto lease_end = std::chrono::steady_clock::now() + node.lease;
     for (Backoff backoff(milliseconds(20), milliseconds(1'000), RandomSeed());;) {
-      const auto response = context_.client->ClaimPartitions(request, ShortCall());
+      const auto response = Send(node);
       if (response.ok()) {
         return Print("reported the exit of " + name);
       }
       const CallError& error = response.error();
-      if (error.reason == v1::BROKER_ID_NOT_REGISTERED || error.reason == v1::STALE_BROKER_EPOCH) {
+      if (HasEnded(error)) {
         return Print(name + " has exited, and its registration had already ended");
       }
       if (!Pause(backoff.Next()) || std::chrono::steady_clock::now() >= lease_end) {
@@ -111,6 +153,7 @@ class ExitReporter {
   std::mutex mutex_;
   std::condition_variable stopping_;
   bool is_stopping_ = false;            // guarded by mutex_
+  std::string cluster_id_;              // guarded by mutex_
   std::list<std::future<void>> tasks_;  // their destructors wait for them
 };
 

@@ -10,8 +10,11 @@
 #include <array>
 #include <cerrno>
 #include <charconv>
+#include <limits>
 #include <string_view>
 #include <system_error>
+
+#include "client/router.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -67,6 +70,10 @@ std::string RemoveStaleSocket(const sockaddr_un& address) {
 }
 
 }  // namespace
+
+int64_t FingerprintOfCluster(std::string_view cluster_id) {
+  return PartitionFor(cluster_id, std::numeric_limits<int32_t>::max());
+}
 
 WitnessSocket::~WitnessSocket() {
   if (struct stat file{}; ::lstat(path_.c_str(), &file) == 0 && file.st_ino == inode_) {
@@ -164,6 +171,11 @@ bool WitnessSocket::Read(int fd, bool has_hung_up, Peer& peer) {
     if (!peer.lease.has_value()) {
       on_warning_("closed a connection whose line is not 'ID EPOCH LEASE_MS'");
       return false;
+    }
+    if (peer.lease->lease == std::chrono::milliseconds(1)) {
+      peer.cluster = std::exchange(peer.lease, std::nullopt)->epoch;
+    } else {
+      peer.lease->cluster = peer.cluster;
     }
   }
   return true;

@@ -8,19 +8,26 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 namespace kvorum::client::cli {
 
-// The line "ID EPOCH LEASE_MS" that a node writes to its witness.
+// The line "ID EPOCH LEASE_MS" that a node writes to its witness. Before it, the node names its
+// cluster with the line "0 FINGERPRINT 1". That has the same form because the witnesses up to
+// release 0.5 refuse any other, and use only the last line.
 struct WitnessedLease {
   int32_t id = 0;
   int64_t epoch = 0;
   std::chrono::milliseconds lease{};
+  std::optional<int64_t> cluster = std::nullopt;  // the nodes up to release 0.5 name none
 
   friend bool operator==(const WitnessedLease&, const WitnessedLease&) = default;
 };
+
+// Returns the number by which a node names its cluster.
+int64_t FingerprintOfCluster(std::string_view cluster_id);
 
 // Listens on a Unix socket, and finds the nodes whose connections have closed. It never writes to
 // them. Owned by the command `node witness`; one thread.
@@ -43,6 +50,7 @@ class WitnessSocket {
  private:
   struct Peer {
     std::string partial_line;
+    std::optional<int64_t> cluster;
     std::optional<WitnessedLease> lease;
     bool is_half_closed = false;
   };

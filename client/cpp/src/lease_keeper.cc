@@ -93,7 +93,6 @@ LeaseKeeper::Pause LeaseKeeper::Step() {
     }
     return std::nullopt;
   }
-  node_.witness().Announce(member.id, member.epoch, lease_);
   renewal->request.set_capacity(node_.options().capacity);
   renewal->request.set_broker_id(member.id);
   renewal->request.set_broker_epoch(member.epoch);
@@ -118,6 +117,8 @@ LeaseKeeper::Pause LeaseKeeper::Renew(const LeaseState::Renewal& renewal) {
     return OnFailure(response.error());
   }
   outage_.OnSuccess();
+  node_.witness().Announce(response->header().cluster_id(), renewal.request.broker_id(),
+                           renewal.request.broker_epoch(), lease_);
   {
     const std::scoped_lock lock(mutex_);
     retries_.Reset();

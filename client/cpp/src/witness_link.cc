@@ -5,9 +5,11 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <limits>
 #include <system_error>
 #include <utility>
 
+#include "client/router.h"
 #include "client/shown_text.h"
 
 namespace kvorum::client {
@@ -28,10 +30,12 @@ bool WitnessLink::IsValidPath(const std::string& path) {
   return path.size() < sizeof(sockaddr_un::sun_path) && path.find('\0') == std::string::npos;
 }
 
-void WitnessLink::Announce(int32_t id, int64_t epoch, std::chrono::milliseconds lease) {
+void WitnessLink::Announce(const std::string& cluster_id, int32_t id, int64_t epoch,
+                           std::chrono::milliseconds lease) {
+  const int32_t cluster = PartitionFor(cluster_id, std::numeric_limits<int32_t>::max());
   {
     const std::scoped_lock lock(mutex_);
-    const std::string line = fmt::format("{} {} {}\n", id, epoch, lease.count());
+    const std::string line = fmt::format("0 {} 1\n{} {} {}\n", cluster, id, epoch, lease.count());
     if (std::exchange(line_, line) != line && fd_ >= 0) {
       unsent_ += line;
     }

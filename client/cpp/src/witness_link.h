@@ -22,7 +22,8 @@ class WitnessLink {
   static bool IsValidPath(const std::string& path);
 
   // Tells the witness which lease to end, now and after each later connection.
-  void Announce(int32_t id, int64_t epoch, std::chrono::milliseconds lease);
+  void Announce(const std::string& cluster_id, int32_t id, int64_t epoch,
+                std::chrono::milliseconds lease);
   // Connects if there is no witness, at most once a second.
   void Maintain();
   // Closes the connection permanently. No callback may be running, and none may follow.

@@ -89,8 +89,6 @@ class LeaseKeeper:
         request.broker_id, request.broker_epoch = self._membership.broker_id, epoch
         request.capacity = self._terms.capacity
         request.load.CopyFrom(v1.LoadReport(clock_ms=round(renewal.sent * 1000), tokens=loads, totals=loads.values()))
-        if self._witness is not None:
-            self._witness.announce(request.broker_id, epoch)
         call = asyncio.create_task(self._renew(renewal))
         self._calls.add(call)
         await asyncio.wait([call], timeout=self._state.patience(now()))
@@ -126,6 +124,8 @@ class LeaseKeeper:
             return self._on_failure(error)
         self._membership.note_renewal(request.broker_epoch, None)
         self._outage.succeeded()
+        if self._witness is not None:
+            self._witness.announce(response.header.cluster_id, request.broker_id, request.broker_epoch)
         self._retries = self._first_retries()
         with self._ownership.change() as table:
             if self._state.apply(renewal, response, table, now()):

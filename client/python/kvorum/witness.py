@@ -3,6 +3,7 @@ import contextlib
 import os
 import socket
 import threading
+import zlib
 
 from .outage import log
 
@@ -29,9 +30,10 @@ class WitnessLink:
         self._line = self._unsent = b""
         self._has_warned = False
 
-    def announce(self, broker_id: int, epoch: int) -> None:
-        """Call it before each renewal. It writes only a new registration."""
-        line = f"{broker_id} {epoch} {self._lease_ms}\n".encode()
+    def announce(self, cluster_id: str, broker_id: int, epoch: int) -> None:
+        """Call it after each renewal. It writes only a new registration."""
+        fingerprint = zlib.crc32(cluster_id.encode()) % (2**31 - 1)
+        line = f"0 {fingerprint} 1\n{broker_id} {epoch} {self._lease_ms}\n".encode()
         with self._lock:
             if line != self._line:
                 self._line = line

@@ -94,8 +94,8 @@ TEST_F(WitnessTest, ReplacesOnlyAStaleSocket) {
 TEST_F(WitnessTest, ALinkAnnouncesItsLastEpochToTheNextWitness) {
   ASSERT_EQ(Listen(), "");
   WitnessLink link(path_, warn_);
-  link.Announce(1, 10, milliseconds(3000));
-  link.Announce(2, 20, milliseconds(3000));
+  link.Announce("east", 1, 10, milliseconds(3000));
+  link.Announce("west", 2, 20, milliseconds(3000));
   EXPECT_THAT(Exits(), IsEmpty());
   witness_.reset();
   while (warnings_.empty()) {
@@ -106,7 +106,8 @@ TEST_F(WitnessTest, ALinkAnnouncesItsLastEpochToTheNextWitness) {
   ::usleep(1'000'000);  // the link's pause between two attempts
   link.Maintain();
   link.Close();
-  EXPECT_THAT(Exits(), ElementsAre(WitnessedLease{2, 20, milliseconds(3000)}));
+  EXPECT_THAT(Exits(), 
+              ElementsAre(WitnessedLease{2, 20, milliseconds(3000), FingerprintOfCluster("west")}));
   EXPECT_THAT(warnings_, ElementsAre(HasSubstr("cannot reach the witness")));
 }
 

@@ -99,9 +99,6 @@ final class LeaseKeeper {
       }
       return null;
     }
-    if (witness != null) {
-      witness.announce(request.getBrokerId(), request.getBrokerEpoch());
-    }
     Deadline end = Times.after(node.ownership.apply(table -> state.patience(Moment.now())));
     node.startWorker(
         new Worker("kvorum-renewal", () -> noteEnd(renewal.number(), renew(renewal, request))));
@@ -125,6 +122,10 @@ final class LeaseKeeper {
     }
     node.membership.noteRenewal(request.getBrokerEpoch(), null);
     outage.succeeded();
+    if (witness != null) {
+      witness.announce(
+          response.getHeader().getClusterId(), request.getBrokerId(), request.getBrokerEpoch());
+    }
     synchronized (this) {
       retries.reset();
     }

@@ -31,9 +31,11 @@ final class WitnessLink {
     this.lease = lease;
   }
 
-  /** Call it before each renewal. It writes only a new registration, and never blocks. */
-  synchronized void announce(int id, long epoch) {
-    String next = id + " " + epoch + " " + lease.toMillis() + "\n";
+  /** Call it after each renewal. It writes only a new registration, and never blocks. */
+  synchronized void announce(String clusterId, int id, long epoch) {
+    int cluster =
+        Router.partitionFor(clusterId.getBytes(StandardCharsets.UTF_8), Integer.MAX_VALUE);
+    String next = "0 " + cluster + " 1\n" + id + " " + epoch + " " + lease.toMillis() + "\n";
     if (!next.equals(line)) {
       line = next;
       unsent += next;
