@@ -208,7 +208,7 @@ Inventory::Result Inventory::DescribeTopic(std::string_view query) const {
   OfferPartitions(*topic, first, filter, "", page, [this](const Topic& of, const auto& entry) {
     JsonObject row = PartitionJson(of, entry);
     if (of.is_exclusive) {
-      AddOwner(nodes_.DescribeOwner(image_, of, entry.index), row);
+      AddOwner(DescribeOwner(image_, nodes_, of, entry.index), row);
     }
     return row;
   });

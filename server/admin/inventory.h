@@ -7,8 +7,8 @@
 #include "absl/status/statusor.h"
 #include "server/admin/json_object.h"
 #include "server/metadata/brokers/brokers_image.h"
-#include "server/metadata/claims/node_reports.h"
 #include "server/metadata/topics/topics_image.h"
+#include "server/shards/node_reports.h"
 
 namespace kvorum {
 
@@ -32,7 +32,7 @@ class Inventory {
  public:
   using Result = absl::StatusOr<JsonObject>;
 
-  Inventory(const MetadataImage& image, NodeReports nodes, InventoryAccess access,
+  Inventory(const MetadataImage& image, shards::NodeReports nodes, InventoryAccess access,
             InventoryLimits limits = {})
       : image_(image),
         topics_(image.topics()),
@@ -61,7 +61,7 @@ class Inventory {
   const MetadataImage& image_;
   const TopicsImage& topics_;
   const BrokersImage& brokers_;
-  const NodeReports nodes_;
+  const shards::NodeReports nodes_;
   const InventoryAccess access_;
   const InventoryLimits limits_;
 };

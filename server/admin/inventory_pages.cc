@@ -21,7 +21,7 @@ constexpr auto kImageTimeout = std::chrono::seconds(1);
 
 struct InventorySource {
   std::shared_ptr<const MetadataImage> image;
-  NodeReports nodes = NodeReports();  // empty on a standby
+  shards::NodeReports nodes = shards::NodeReports();  // empty on a standby
 };
 
 using InventoryMethod = Inventory::Result (Inventory::*)(std::string_view) const;
@@ -32,9 +32,9 @@ absl::StatusOr<std::string> AnswerInventory(NodeRunner& runner, const ImageQuery
   auto promise = std::make_shared<std::promise<InventorySource>>();
   std::future<InventorySource> future = promise->get_future();
   runner.Inspect([promise = std::move(promise)](Now, const Node& node) {
-    const BrokerLiveness* liveness = node.active_controller().liveness();
+    const shards::NodeReports* reports = node.active_controller().shard_reports();
     promise->set_value(
-        {node.committed_image(), liveness == nullptr ? NodeReports() : liveness->Nodes()});
+        {node.committed_image(), reports == nullptr ? shards::NodeReports() : *reports});
   });
   const std::optional<InventorySource> source =
       Await(std::move(future), std::chrono::steady_clock::now() + kImageTimeout);

@@ -17,16 +17,16 @@
 #include "server/controller/commands.h"
 #include "server/controller/controller_config.h"
 #include "server/controller/deferred_replies.h"
-#include "server/controller/exclusive_topics.h"
 #include "server/controller/expiring_entries.h"
-#include "server/controller/log_appender.h"
 #include "server/controller/mutation_quotas.h"
 #include "server/controller/partition_sweep.h"
-#include "server/controller/plan.h"
 #include "server/controller/request_context.h"
 #include "server/controller/request_history.h"
+#include "server/leader/log_appender.h"
+#include "server/leader/plan.h"
 #include "server/metadata/command.h"
 #include "server/metadata/metadata_image.h"
+#include "server/shards/shard_manager.h"
 
 namespace kvorum::controller {
 
@@ -72,7 +72,7 @@ class ActiveController {
   void SetFenceObserver(BrokerSupervisor::FenceObserver tell) {
     brokers_.SetFenceObserver(std::move(tell));
   }
-  void SetServiceObserver(ExclusiveTopics::Observer tell) {
+  void SetServiceObserver(shards::ShardManager::Observer tell) {
     exclusive_.SetObserver(std::move(tell));
   }
 
@@ -126,6 +126,10 @@ class ActiveController {
 
   // Returns the brokers' soft state for queries, or null on a standby.
   const BrokerLiveness* liveness() const { return is_active() ? &brokers_.sessions() : nullptr; }
+  // Returns the soft state of exclusive topics for queries, or null on a standby.
+  const shards::NodeReports* shard_reports() const {
+    return is_active() ? &exclusive_.reports() : nullptr;
+  }
   // Adds the exclusive topics and their problems to `status`. REQUIRES: is_active().
   void DescribeServices(Now now, const MetadataImage& image, v1::DataPlaneStatus& status) const {
     exclusive_.Describe(now.now, image, status);
@@ -209,7 +213,7 @@ class ActiveController {
   BrokerSupervisor brokers_;
   DeferredReplies replies_;
   ClientSessions sessions_;
-  ExclusiveTopics exclusive_;
+  shards::ShardManager exclusive_;
   RequestHistory requests_;
   ExpiringEntries expiring_{plan_};
   AuditTrail audit_;

@@ -11,7 +11,7 @@
 #include "kvorum/v1/balance.pb.h"
 #include "server/base/time.h"
 #include "server/controller/balance/balance_round.h"
-#include "server/controller/plan.h"
+#include "server/leader/plan.h"
 
 namespace kvorum::controller {
 

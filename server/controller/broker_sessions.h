@@ -12,7 +12,6 @@
 #include "server/base/ids.h"
 #include "server/base/time.h"
 #include "server/controller/broker_refusals.h"
-#include "server/controller/decline_backoffs.h"
 #include "server/controller/listener_pulse.h"
 #include "server/metadata/command.h"
 
@@ -42,7 +41,6 @@ class BrokerSessions : public BrokerLiveness {
     told_log_ends_.clear();
     committed_ends_.clear();
     refusals_.Clear();
-    declines_ = {};
   }
   void Remove(BrokerId broker) { sessions_.erase(broker); }
 
@@ -86,13 +84,6 @@ class BrokerSessions : public BrokerLiveness {
   BrokerRefusals& refusals() { return refusals_; }
   bool HasRival(BrokerId broker) const override { return refusals_.HasDuplicate(now_, broker); }
   std::map<BrokerId, std::string> Refusals() const override { return refusals_.Reasons(now_); }
-
-  NodeReports& node_reports() { return node_reports_; }
-  NodeReports Nodes() const override { return node_reports_; }
-  DeclineBackoffs& declines() { return declines_; }
-  DeclinedPartitions Declined(const Uuid& topic_id) const override {
-    return declines_.Of(topic_id);
-  }
 
   // See LogEnds.
   void SetToldLogEnds(BrokerId broker) { told_log_ends_.insert(broker); }
@@ -181,8 +172,6 @@ class BrokerSessions : public BrokerLiveness {
 
   Duration session_timeout_;
   BrokerRefusals refusals_;
-  DeclineBackoffs declines_;
-  NodeReports node_reports_;
   ListenerPulse pulse_;
   TimePoint now_{};
   std::map<BrokerId, Session> sessions_;

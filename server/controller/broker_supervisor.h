@@ -16,8 +16,8 @@
 #include "server/controller/grpc_evidence.h"
 #include "server/controller/held_sessions.h"
 #include "server/controller/log_ends.h"
-#include "server/controller/plan.h"
 #include "server/controller/request_context.h"
+#include "server/leader/plan.h"
 
 namespace kvorum::controller {
 
@@ -53,8 +53,6 @@ class BrokerSupervisor {
   void NoteEarlyFencing(BrokerId broker, const std::string& text) {
     sessions_.SetEarlyFencing(broker, text);
   }
-  DeclineBackoffs& declines() { return sessions_.declines(); }
-  NodeReports& node_reports() { return sessions_.node_reports(); }
 
   // --- broker reports. REQUIRES: the plan is started ---
   absl::StatusOr<BrokerReportReply> HandleReport(Now now, const BrokerReport& report);

@@ -13,10 +13,10 @@
 #include "server/base/time.h"
 #include "server/base/uuid.h"
 #include "server/controller/controller_config.h"
-#include "server/controller/deadlines.h"
 #include "server/controller/deferred_replies.h"
-#include "server/controller/plan.h"
 #include "server/controller/request_context.h"
+#include "server/leader/deadlines.h"
+#include "server/leader/plan.h"
 #include "server/metadata/command.h"
 
 namespace kvorum::controller {

@@ -16,11 +16,11 @@
 #include "server/controller/applied_wait.h"
 #include "server/controller/broker_sessions.h"
 #include "server/controller/controller_config.h"
-#include "server/controller/log_appender.h"
 #include "server/controller/pending_replies.h"
-#include "server/controller/plan.h"
 #include "server/controller/propagation_waits.h"
 #include "server/controller/request_context.h"
+#include "server/leader/log_appender.h"
+#include "server/leader/plan.h"
 
 namespace kvorum::controller {
 

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "server/base/time.h"
-#include "server/controller/plan.h"
+#include "server/leader/plan.h"
 
 namespace kvorum::controller {
 

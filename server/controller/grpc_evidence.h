@@ -9,7 +9,7 @@
 #include "server/controller/broker_network.h"
 #include "server/controller/broker_sessions.h"
 #include "server/controller/early_fencing.h"
-#include "server/controller/plan.h"
+#include "server/leader/plan.h"
 
 namespace kvorum::controller {
 

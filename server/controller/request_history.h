@@ -11,9 +11,9 @@
 #include "kvorum/v1/common.pb.h"
 #include "kvorum/v1/record.pb.h"
 #include "server/base/time.h"
-#include "server/controller/plan.h"
 #include "server/controller/request_ages.h"
 #include "server/controller/request_context.h"
+#include "server/leader/plan.h"
 #include "server/metadata/requests/completed_requests.h"
 #include "server/metadata/requests/request_expiry.h"
 

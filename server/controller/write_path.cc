@@ -72,7 +72,8 @@ CommandContext ActiveController::MakeContext(Now now, const Caller* caller) {
           .policy = config_.policy,
           .access = &config_.access,
           .caller = caller,
-          .sizes = &balance_->sizes()};
+          .sizes = &balance_->sizes(),
+          .assign_owners = &shards::AssignWithoutHints};
 }
 
 CommandAccount ActiveController::MakeAccount(Now now, const RequestContext& context) {

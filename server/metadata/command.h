@@ -16,7 +16,6 @@
 #include "server/base/random.h"
 #include "server/base/time.h"
 #include "server/metadata/acls/authorizer.h"
-#include "server/metadata/claims/node_reports.h"
 #include "server/metadata/limits.h"
 #include "server/metadata/metadata_image.h"
 #include "server/metadata/metadata_level.h"
@@ -24,7 +23,9 @@
 namespace kvorum {
 
 class RequiredPermissions;
+class ShardReports;
 class SizeReports;
+struct ActiveBrokers;
 struct AccessPolicy;
 
 // Soft state of the active controller about brokers, never in records (KIP-631). Implemented by the
@@ -56,12 +57,6 @@ class BrokerLiveness {
   virtual bool HasRival(BrokerId /*broker*/) const { return false; }
   // Returns true if the broker is alive and has applied a record of this controller's epoch.
   virtual bool FollowsLeader(BrokerId broker) const { return HasLiveSession(broker); }
-  // Returns the partitions of an exclusive topic that each broker has recently failed to open.
-  virtual std::map<BrokerId, std::set<int32_t>> Declined(const Uuid& /*topic_id*/) const {
-    return {};
-  }
-  // Returns what the nodes of exclusive topics are doing with their partitions.
-  virtual NodeReports Nodes() const { return NodeReports(); }
   // Returns why running brokers cannot register or fetch.
   virtual std::map<BrokerId, std::string> Refusals() const { return {}; }
   // Returns the ids of the brokers that a closed Kafka listener has recently found running. Returns
@@ -109,6 +104,8 @@ struct CommandContext {
   CommandAccount* account = nullptr;
   const SizeReports* sizes = nullptr;  // null if no sizes are known
   bool checks_entry_limits = true;     // false if a transaction checks its net growth instead
+  // Returns the records that assign an exclusive topic. If it is null, a drain moves none of them.
+  std::vector<v1::MetadataRecord> (*assign_owners)(const Topic&, const ActiveBrokers&) = nullptr;
 };
 
 // Decided facts and the reply, whose header is the node's to fill. Without records the reply waits
@@ -128,6 +125,7 @@ struct QueryContext {
   const BrokerLiveness* liveness = nullptr;  // null where it is not known (standbys)
   const Authorizer* viewer = nullptr;        // whom lists show only what it may see; null: all
   const std::map<int, absl::Status>* refused = nullptr;  // items, by index; null: none
+  const ShardReports* shards = nullptr;  // null on a follower
 
   bool Shows(v1::AclOperation operation, v1::AclResourceType type, std::string_view name) const {
     return viewer == nullptr || viewer->Allows(operation, type, name);

@@ -63,23 +63,6 @@ void AddWhatPeersSaid(const KnownPeers& peers, TimePoint now, v1::ReplicaStatus&
   }
 }
 
-void AddDeclinedPartitions(const MetadataImage& image, const BrokerLiveness& liveness,
-                           v1::DataPlaneStatus& status) {
-  constexpr ptrdiff_t kMaxListed = 10;
-  const TopicsImage& topics = image.topics();
-  for (const auto& [id, nothing] : topics.exclusive) {
-    for (const auto& [broker, partitions] : liveness.Declined(id)) {
-      v1::DataPlaneStatus::DeclinedPartitions& declined = *status.add_declined_partitions();
-      declined.set_broker_id(broker.value());
-      declined.set_node_name(NameOfNode(image, broker));
-      declined.set_topic(*topics.Find(id)->name);
-      declined.mutable_partition_indexes()->Assign(
-          partitions.begin(),
-          std::next(partitions.begin(), std::min(std::ssize(partitions), kMaxListed)));
-    }
-  }
-}
-
 void AddAddressProblem(const KnownPeers& peers, TimePoint now, v1::ReplicaStatus& voter) {
   const auto found = peers.address_failures().find(NodeId(voter.node_id()));
   if (found == peers.address_failures().end()) {
@@ -159,7 +142,6 @@ v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLi
     refused.set_reason(reason);
   }
   const TopicsImage& topics = image.topics();
-  AddDeclinedPartitions(image, liveness, status);
   status.set_partition_count(static_cast<int64_t>(topics.partition_count));
   status.set_offline_partition_count(topics.count(PartitionTrait::kLeaderless));
   status.set_under_replicated_partition_count(

@@ -258,7 +258,8 @@ absl::StatusOr<controller::QueryReply> Reads::AnswerFromImage(Now now, const Req
     viewer.emplace(newest->acls(), *caller);
   }
   const QueryContext context{*image, ports_.controller.liveness(),
-                             viewer.has_value() ? &*viewer : nullptr, &decision.items};
+                             viewer.has_value() ? &*viewer : nullptr, &decision.items,
+                             ports_.controller.shard_reports()};
   KVORUM_ASSIGN_OR_RETURN(auto response,
                           kvorum::Query(context, unpinned.has_value() ? *unpinned : request));
   *response.mutable_header() = ports_.serving_state.MakeHeader();

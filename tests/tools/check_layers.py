@@ -61,9 +61,11 @@ ARROWS = {
     "server/config": (["server/base", TEXT, f"{TLS}/stores.h"], NO_IO_LIBRARIES + NO_PROTOBUF),
     "server/raft": (["server/base", "storage/types"], PURE + NO_PROTOBUF),
     "server/metadata": (["server/base", "kvorum/v1", f"{TEXT}/utf8.h"], PURE),
+    "server/leader": (["server/base", "server/metadata", "kvorum/v1"], PURE),
+    "server/shards": (["server/base", "server/metadata", "server/leader", "kvorum/v1", ADDRESS_TEXT], PURE),
     "server/controller/balance": (["server/base", "server/metadata", "kvorum/v1", BALANCE], PURE),
-    "server/controller": (["server/base", "server/metadata", "server/controller/balance", "kvorum/v1", ADDRESS_TEXT],
-                          PURE),
+    "server/controller": (["server/base", "server/metadata", "server/leader", "server/shards",
+                           "server/controller/balance", "kvorum/v1", ADDRESS_TEXT], PURE),
     "server/publish": (["server/base", "server/metadata", "kvorum/v1", TEXT], PURE),
     "server/backup": (["server/base", "server/metadata", "storage/types", "kvorum/v1"], PURE),
     "server/identity": (["server/base", "storage/types"], PURE + NO_PROTOBUF),
@@ -103,7 +105,7 @@ ARROWS = {
                              "client/common/scram", "server/security", TLS], NO_IO_LIBRARIES + NO_ASIO),
     "server/admin": (["server/base", "server/config", "server/runtime", "server/node", "server/net", "server/rpc",
                       "server/metadata", "server/observability", "storage/datadir", "kvorum/v1", TEXT, HEALTH,
-                      "server/controller/balance_driver.h"],
+                      "server/controller/balance_driver.h", "server/shards/node_reports.h"],
                      NO_ROCKSDB + NO_SPDLOG),
     # It stands outside the controllers, as their client; only server/cmd may include it.
     "server/faults": (["server/base", "server/rpc", "client/cpp", "kvorum/v1", "kvorum/dev/v1"],
@@ -121,6 +123,13 @@ ENTRY_POINTS = ["server/main.cc", "server/aligned_alloc.cc", "server/kvorumctl.c
 # Whoever makes credentials decides who is trusted: one file on each side.
 CREDENTIALS = re.compile(r"\bgrpc::(experimental::)?(Insecure|Ssl|Tls)\w*Credentials\(")
 MAKERS_OF_CREDENTIALS = ["client/cpp/src/transport_security.cc", "server/rpc/transport/transport_security.cc"]
+
+# The folders of server/metadata that still include each other. This set may only shrink.
+MUTUAL_METADATA_PAIRS = {
+    "access acls", "access topics", "acls kafka", "balance brokers", "brokers claims", "brokers entries",
+    "brokers topics", "claims topics", "configs kafka", "configs policies", "configs topics", "entries sessions",
+    "features kafka", "kafka topics", "policies topics"}
+DOMAIN = re.compile(r"server/metadata/(\w+)/")
 
 INCLUDE = re.compile(r'^\s*#include\s+"([^"]+)"', re.MULTILINE)
 
@@ -160,9 +169,18 @@ def find_cycle(uses: dict[str, set[str]]) -> list[str]:
     return []
 
 
+def find_new_pairs(includes: set[tuple[str, str]]) -> list[str]:
+    """Returns a breach for each pair of the metadata's folders that differs from MUTUAL_METADATA_PAIRS."""
+    pairs = {f"{first} {second}" for first, second in includes if first < second and (second, first) in includes}
+    added, removed = sorted(pairs - MUTUAL_METADATA_PAIRS), sorted(MUTUAL_METADATA_PAIRS - pairs)
+    return ([f"server/metadata: the folders '{pair}' include each other" for pair in added]
+            + [f"remove '{pair}' from MUTUAL_METADATA_PAIRS" for pair in removed])
+
+
 def main():
     breaches = []
     uses = collections.defaultdict(set)
+    metadata_includes = set()
     for top in ("server", "storage", "client"):
         for path in sorted((ROOT / top).rglob("*")):
             if path.suffix not in (".h", ".cc"):
@@ -181,6 +199,8 @@ def main():
                     continue
                 if used := folder_of(pathlib.PurePath(include)):
                     uses[folder].add(used)
+                if (own := DOMAIN.match(relative.as_posix())) and (other := DOMAIN.match(include)):
+                    metadata_includes.add((own[1], other[1]))
                 if not is_allowed(include, folder, allowed):
                     breaches.append(f"{relative}: {folder} may not include {include}")
             code = strip_comments(text)
@@ -195,7 +215,7 @@ def main():
                 breaches.append(f"{relative}: include <fmt/ranges.h>, which declares fmt::join since fmt 11")
             if "#pragma once" not in text and path.suffix == ".h":
                 breaches.append(f"{relative}: a header without #pragma once")
-    breaches += find_cycle(uses)
+    breaches += find_cycle(uses) + find_new_pairs(metadata_includes)
     for breach in breaches:
         print(breach)
     print(f"{len(breaches)} breaches")

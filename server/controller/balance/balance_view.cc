@@ -131,7 +131,7 @@ void BalanceView::AddPartitions(const BalanceInput& input) {
   cluster.partitions.reserve(input.image->topics().partition_count);
   for (const auto& [id, topic] : input.image->topics().by_id) {
     if (topic.is_exclusive) {
-      continue;  // ExclusiveTopics assigns its partitions
+      continue;  // ShardManager assigns its partitions
     }
     balance::Partition common{.topic = static_cast<int32_t>(topics.size()),
                               .min_isr = minimums.Of(topic),

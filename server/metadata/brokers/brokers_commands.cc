@@ -10,6 +10,7 @@
 #include "server/base/status_macros.h"
 #include "server/metadata/balance/stop_check.h"
 #include "server/metadata/brokers/broker_fencing.h"
+#include "server/metadata/topics/partition_change.h"
 #include "server/metadata/paging.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/topics/partition_moves.h"
@@ -70,6 +71,22 @@ v1::BrokerInfo ToInfo(const Broker& broker, const QueryContext& context) {
   return info;
 }
 
+void AddMovesOfExclusivePartitions(const CommandContext& context, BrokerId draining,
+                                   std::vector<v1::MetadataRecord>& records) {
+  if (context.assign_owners == nullptr) {
+    return;
+  }
+  const ActiveBrokers active{.image = context.image, .draining = draining};
+  for (const auto& [id, nothing] : context.image.topics().exclusive) {
+    const Topic& topic = *context.image.topics().Find(id);
+    for (v1::MetadataRecord& record : context.assign_owners(topic, active)) {
+      if (topic.partitions.Find(record.partition_change().partition_index())->leader == draining) {
+        records.push_back(std::move(record));
+      }
+    }
+  }
+}
+
 }  // namespace
 
 absl::StatusOr<CommandResult<v1::UnregisterBrokerResponse>> Execute(
@@ -91,6 +108,7 @@ absl::StatusOr<CommandResult<v1::DrainBrokerResponse>> Execute(
   }
   CommandResult<v1::DrainBrokerResponse> result;
   result.records = DrainBroker(context.image, broker->id);
+  AddMovesOfExclusivePartitions(context, broker->id, result.records);
   int32_t moved = 0;
   for (const v1::MetadataRecord& record : result.records) {
     moved += record.has_partition_change() ? 1 : 0;
@@ -99,7 +117,7 @@ absl::StatusOr<CommandResult<v1::DrainBrokerResponse>> Execute(
   result.response.set_remaining_leader_count(context.image.topics().LoadOf(broker->id).leaders -
                                              moved);
   if (context.image.features().metadata_level() >= kServicesLevel) {
-    // ExclusiveTopics starts these moves in its next turn, because it knows which nodes are fit.
+    // ShardManager starts these moves in its next turn, because it knows which nodes are fit.
     std::erase_if(result.records, [&context](const v1::MetadataRecord& record) {
       const std::optional<Uuid> id = Uuid::FromBytes(record.partition_change().topic_id());
       return id.has_value() && context.image.topics().exclusive.Contains(*id);

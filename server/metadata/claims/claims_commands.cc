@@ -10,7 +10,7 @@
 #include "server/base/status_macros.h"
 #include "server/metadata/brokers/broker_fencing.h"
 #include "server/metadata/claims/hand_over.h"
-#include "server/metadata/claims/node_reports.h"
+#include "server/metadata/claims/partition_sets.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/sessions/locks.h"
 

@@ -74,4 +74,9 @@ const Broker* FindHolder(const MetadataImage& image, const v1::LeaseRecord& leas
   return broker != nullptr && broker->epoch.value() == lease.broker_epoch() ? broker : nullptr;
 }
 
+std::string NameOfNode(const MetadataImage& image, BrokerId id) {
+  const Broker* broker = image.brokers().Find(id);
+  return broker == nullptr || broker->name.empty() ? fmt::format("broker {}", id) : broker->name;
+}
+
 }  // namespace kvorum

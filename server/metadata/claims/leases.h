@@ -24,4 +24,7 @@ double DefaultCapacity(const MetadataImage& image, const Topic& topic);
 // Returns the registration that `lease` belongs to, or null if that has ended.
 const Broker* FindHolder(const MetadataImage& image, const v1::LeaseRecord& lease);
 
+// Returns the name that operators see for a node, which is "broker ID" if it has none.
+std::string NameOfNode(const MetadataImage& image, BrokerId id);
+
 }  // namespace kvorum

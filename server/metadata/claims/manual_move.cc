@@ -4,7 +4,6 @@
 
 #include "server/metadata/claims/hand_over.h"
 #include "server/metadata/claims/leases.h"
-#include "server/metadata/claims/node_reports.h"
 #include "server/metadata/claims/parking.h"
 #include "server/metadata/record_visit.h"
 

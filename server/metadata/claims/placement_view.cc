@@ -7,7 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "server/metadata/claims/hand_over.h"
 #include "server/metadata/claims/leases.h"
+#include "server/metadata/claims/parking.h"
 #include "server/metadata/claims/topic_settings.h"
 
 namespace kvorum {
@@ -78,9 +80,51 @@ void AddBusiest(const PlacedNodes& nodes, v1::TopicPlacement& placement) {
 
 }  // namespace
 
-v1::TopicPlacement DescribePlacement(const MetadataImage& image, const NodeReports& reports,
+v1::PartitionOwner DescribeOwner(const MetadataImage& image, const ShardReports& reports,
+                                 const Topic& topic, int32_t index) {
+  using v1::PartitionOwner;
+  const Partition partition = topic.partitions.Find(index).value();
+  const Claim* claim = image.claims().Find(*topic.name, index);
+  PartitionOwner owner;
+  BrokerId id = partition.leader;
+  if (claim != nullptr && claim->topic_id == topic.id) {
+    id = BrokerId(image.claims().FindLease(claim->lease)->broker_id());
+    owner.set_state(
+        reports.StateAt(claim->lease, {topic.id, index}).value_or(PartitionOwner::STATE_CLAIMED));
+    owner.set_token(claim->token);
+    owner.set_granted_ms(claim->token / 1'000);  // metadata rule K5
+    if (const std::optional<double> load = reports.LoadOf(*claim)) {
+      owner.set_load(*load);
+    }
+  } else if (const Broker* leader = image.brokers().Find(id)) {
+    const bool is_full =
+        reports.StateAt(leader->epoch, {topic.id, index}) == PartitionOwner::STATE_OVER_LIMIT;
+    owner.set_state(is_full ? PartitionOwner::STATE_OVER_LIMIT : PartitionOwner::STATE_WAITING);
+  } else if (ParkedByOperator(image, topic).contains(index)) {
+    owner.set_state(PartitionOwner::STATE_PARKED);
+  } else {
+    owner.set_state(reports.StateWithoutNode({topic.id, index}));
+  }
+  owner.set_broker_id(id.value());
+  owner.set_name(id == kNoLeader ? "" : NameOfNode(image, id));
+  if (const BrokerId next = PlannedOwner(partition); next != id && next != kNoOwner) {
+    owner.set_next_name(NameOfNode(image, next));
+  }
+  const std::optional<BrokerEpoch> standby = reports.StandbyOf({topic.id, index});
+  const v1::LeaseRecord* lease = standby ? image.claims().FindLease(*standby) : nullptr;
+  if (lease != nullptr && lease->broker_id() != id.value()) {
+    owner.set_standby_name(NameOfNode(image, BrokerId(lease->broker_id())));
+    owner.set_is_standby_prepared(reports.HasPreparedStandby({topic.id, index}));
+  }
+  return owner;
+}
+
+v1::TopicPlacement DescribePlacement(const MetadataImage& image, const ShardReports& reports,
                                      const Topic& topic) {
   PlacedNodes nodes = FindPlacedNodes(image, topic);
+  for (auto& [epoch, node] : nodes) {
+    node.set_has_witness(reports.HasWitness(epoch));
+  }
   std::vector<std::pair<const Claim*, double>> loads;
   for (int32_t index = 0; index < topic.partition_count(); ++index) {
     const Claim* claim = image.claims().Find(*topic.name, index);
@@ -92,7 +136,7 @@ v1::TopicPlacement DescribePlacement(const MetadataImage& image, const NodeRepor
         loads.emplace_back(claim, load);
       }
     }
-    const std::optional<BrokerEpoch> standby = reports.standbys().Find({topic.id, index});
+    const std::optional<BrokerEpoch> standby = reports.StandbyOf({topic.id, index});
     if (standby.has_value() && nodes.contains(*standby)) {
       PlacedNode& node = nodes.at(*standby);
       node.set_standby_count(node.standby_count() + 1);

@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <utility>
 
-#include "server/metadata/claims/assignment.h"
 #include "server/metadata/topics/partition_change.h"
 #include "server/metadata/topics/topic_settings.h"
 
@@ -193,15 +192,6 @@ std::vector<v1::MetadataRecord> MoveLeadersAway(const MetadataImage& image, Brok
     return true;
   };
   image.topics().VisitHostedBy(draining, PartitionKey(), visit);
-  for (const auto& [id, nothing] : image.topics().exclusive) {
-    Assignment assignment = AssignOwners(*image.topics().Find(id), active);
-    for (v1::MetadataRecord& record : assignment.records) {
-      const int32_t index = record.partition_change().partition_index();
-      if (image.topics().Find(id)->partitions.Find(index)->leader == draining) {
-        records.push_back(std::move(record));
-      }
-    }
-  }
   return records;
 }
 

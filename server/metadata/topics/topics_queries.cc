@@ -81,7 +81,8 @@ absl::StatusOr<v1::GetTopicResponse> Query(const QueryContext& context,
   KVORUM_ASSIGN_OR_RETURN(const int32_t after, page.AfterNumber());
   v1::GetTopicResponse response;
   *response.mutable_topic() = ToTopicInfo(*topic);
-  const NodeReports nodes = context.liveness == nullptr ? NodeReports() : context.liveness->Nodes();
+  const ShardReports unknown;
+  const ShardReports& nodes = context.shards == nullptr ? unknown : *context.shards;
   if (topic->is_exclusive && after < 0) {
     *response.mutable_placement() = DescribePlacement(context.image, nodes, *topic);
   }
@@ -89,7 +90,7 @@ absl::StatusOr<v1::GetTopicResponse> Query(const QueryContext& context,
   for (; next != topic->partitions.end(); ++next) {
     v1::PartitionInfo info = ToPartitionInfo(next->index, next->partition);
     if (topic->is_exclusive) {
-      *info.mutable_owner() = nodes.DescribeOwner(context.image, *topic, next->index);
+      *info.mutable_owner() = DescribeOwner(context.image, nodes, *topic, next->index);
     }
     if (!page.Admit(info.ByteSizeLong())) {
       const int32_t last = response.partitions(response.partitions_size() - 1).partition_index();

@@ -96,7 +96,7 @@ void ServiceWorld::Commit() {
   for (ServiceProcess* process : running_) {
     process->OnCommit(topic);
   }
-  const NodeReports reports = controller_.liveness()->Nodes();
+  const ShardReports& reports = *controller_.shard_reports();
   for (const auto& [shard, since] : unserved_since_) {
     if (shard != poisonous &&
         reports.StateWithoutNode({topic.id, shard}) == v1::PartitionOwner::STATE_PARKED) {

@@ -90,7 +90,7 @@ class InventoryTest : public ::testing::Test {
   }
 
   Inventory With(InventoryLimits limits, InventoryAccess access = InventoryAccess::kFull) const {
-    return {*image_, NodeReports(), access, limits};
+    return {*image_, shards::NodeReports(), access, limits};
   }
 
   std::vector<std::string> TopicPages(InventoryLimits limits, const std::string& prefix) const {

@@ -66,13 +66,13 @@ class PlacementRulesTest : public ServicesTest {
   }
   const Topic& Shards() { return *committed->topics().Find("shards"); }
   v1::TopicPlacement Placement() {
-    return DescribePlacement(*committed, controller().liveness()->Nodes(), Shards());
+    return DescribePlacement(*committed, *controller().shard_reports(), Shards());
   }
   std::vector<v1::PartitionOwner> Owners() {
     std::vector<v1::PartitionOwner> owners;
     owners.reserve(kShards);
     for (int32_t index = 0; index < kShards; ++index) {
-      owners.push_back(controller().liveness()->Nodes().DescribeOwner(*committed, Shards(), index));
+      owners.push_back(DescribeOwner(*committed, *controller().shard_reports(), Shards(), index));
     }
     return owners;
   }

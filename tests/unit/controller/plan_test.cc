@@ -1,5 +1,5 @@
 // Tests the plan in isolation: its input, its writes to the log, and the comparison on commit.
-#include "server/controller/plan.h"
+#include "server/leader/plan.h"
 
 #include <gtest/gtest.h>
 

@@ -22,8 +22,8 @@ class ServiceFailuresTest : public ServicesTest {
   }
   v1::DataPlaneStatus::Service Service() { return Problems().services(0); }
   v1::PartitionOwner Owner(int32_t index) {
-    return controller().liveness()->Nodes().DescribeOwner(
-        *committed, *committed->topics().Find("shards"), index);
+    return DescribeOwner(*committed, *controller().shard_reports(),
+                         *committed->topics().Find("shards"), index);
   }
   int32_t EditParked(v1::ConfigOperation operation, const std::string& value) {
     return SetConfig(v1::CONFIG_RESOURCE_TYPE_TOPIC, "shards", kParkedPartitions, value, operation);

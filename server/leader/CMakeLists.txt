@@ -1,0 +1,1 @@
+kvorum_library(kvorum_leader DEPS kvorum_metadata absl::btree)
