@@ -1,4 +1,4 @@
-// The part of OwnerPlanner that chooses standbys, and gives them partitions (metadata rule X16).
+#include "server/shards/standby_planner.h"
 
 #include <algorithm>
 #include <functional>
@@ -7,51 +7,18 @@
 #include <tuple>
 #include <utility>
 
-#include "server/metadata/claims/hand_over.h"
 #include "server/metadata/claims/leases.h"
 #include "server/metadata/claims/topic_settings.h"
-#include "server/shards/owner_planner.h"
 
 namespace kvorum::shards {
-
-// Returns null if the partition has no standby that may remain one.
-OwnerPlanner::Share* OwnerPlanner::FindStandby(int32_t index) {
-  const std::optional<BrokerEpoch> epoch = hints_.reports.standbys().Find({topic_.id, index});
-  const v1::LeaseRecord* lease = epoch.has_value() ? image_.claims().FindLease(*epoch) : nullptr;
-  Share* share = lease == nullptr ? nullptr : FindShare(BrokerId(lease->broker_id()));
-  return share != nullptr && share->lease == lease && !share->is_leaving &&
-                 !share->HasDeclined(index) && !IsSuspect(index)
-             ? share
-             : nullptr;
-}
-
-// Returns the standby if it is to own the partition, because no running node has the claim and no
-// other node is ready for it. Otherwise returns null.
-OwnerPlanner::Share* OwnerPlanner::FindHeir(int32_t index, const Partition& partition) {
-  const auto [claim, claimant, holder] = tenures_[index];
-  if (claimant != nullptr && (holder == nullptr || !holder->is_replaced())) {
-    return nullptr;
-  }
-  Share* standby = FindStandby(index);
-  if (standby == nullptr || !standby->takes) {
-    return nullptr;
-  }
-  const Share* planned = FindShare(PlannedOwner(partition));
-  if (planned != nullptr && planned != standby && MayReceive(*planned, index, nullptr)) {
-    if (!partition.is_reassigning() || IsTargetReady(partition)) {
-      return nullptr;
-    }
-    causes_[index] = MoveCause::kCrash;
-  }
-  return standby;
-}
+namespace {
 
 // Lives for one call of PlanStandbys, after the owners are planned.
-class OwnerPlanner::StandbyPlanner {
+class StandbyPlanner {
  public:
-  explicit StandbyPlanner(OwnerPlanner& owners) : owners_(owners) {
+  explicit StandbyPlanner(OwnerPlan& plan) : plan_(plan) {
     double capacity = 0;
-    for (const auto& [id, share] : owners_.shares_) {
+    for (const auto& [id, share] : plan_.shares) {
       positions_[&share] = nodes_.size();
       Node& node = nodes_.emplace_back(Node{.share = &share});
       node.is_candidate = share.takes && !share.is_failing() && share.report != nullptr &&
@@ -62,11 +29,11 @@ class OwnerPlanner::StandbyPlanner {
       }
       // A new leader learns of a node's standbys with its first renewal.
       awaits_reports_ |= share.takes && share.report == nullptr && share.history != nullptr &&
-                         owners_.IsBefore(share.history->late_at());
+                         plan_.IsBefore(share.history->late_at());
     }
     for (Node& node : nodes_) {
       const double share = capacity > 0 ? node.share->capacity / capacity : 1;
-      node.limit = 2 * share * owners_.topic_.partition_count();
+      node.limit = 2 * share * plan_.topic.partition_count();
     }
   }
 
@@ -78,7 +45,7 @@ class OwnerPlanner::StandbyPlanner {
     }
     std::erase_if(slots, [this](const Slot& slot) { return !MayImprove(slot); });
     std::ranges::stable_sort(slots, std::greater<>(), [this](const Slot& slot) {
-      return std::pair(slot.standby == nullptr, owners_.weights_[slot.index]);
+      return std::pair(slot.standby == nullptr, plan_.weights[slot.index]);
     });
     int choices = 0;
     // Repeating a search that has failed for an owner would make each turn quadratic.
@@ -89,12 +56,12 @@ class OwnerPlanner::StandbyPlanner {
         continue;
       }
       if (choices == kMaxChoicesPerTurn) {
-        owners_.result_.valid_until = owners_.hints_.now;
+        plan_.result.valid_until = plan_.hints.now;
         return;
       }
       if (Choose(slot)) {
         ++choices;
-      } else if (owners_.hints_.declined.empty()) {
+      } else if (plan_.hints.declined.empty()) {
         searched_in_vain.insert(search);
       }
     }
@@ -136,11 +103,11 @@ class OwnerPlanner::StandbyPlanner {
     const auto [is_full, shares_rack] = FlawsOf(slot);
     const bool has_other_rack = racks_.size() > racks_.count(slot.owner->share->rack);
     return slot.standby == nullptr ||
-           (!owners_.hints_.delays_levelling && (is_full || (shares_rack && has_other_rack)));
+           (!plan_.hints.delays_levelling && (is_full || (shares_rack && has_other_rack)));
   }
 
   void Count(const Slot& slot, int32_t difference) {
-    const Weight weight = difference * owners_.weights_[slot.index];
+    const Weight weight = difference * plan_.weights[slot.index];
     slot.standby->count += difference;
     slot.standby->weight += weight;
     if (slot.owner != nullptr) {
@@ -152,23 +119,23 @@ class OwnerPlanner::StandbyPlanner {
   // new one.
   std::vector<Slot> KeepStandbys() {
     std::vector<Slot> slots;
-    const Topic& topic = owners_.topic_;
+    const Topic& topic = plan_.topic;
     for (int32_t index = 0; index < topic.partition_count(); ++index) {
-      const Claim* claim = owners_.tenures_[index].claim;
+      const Claim* claim = plan_.tenures[index].claim;
       const auto has_claim = [claim](const Node* node) {
         return node != nullptr && claim != nullptr && claim->lease == node->share->epoch();
       };
-      Slot slot{index, NodeOf(owners_.FindShare(owners_.owners_[index])),
-                NodeOf(owners_.FindStandby(index))};
+      Slot slot{index, NodeOf(plan_.FindShare(plan_.owners[index])),
+                NodeOf(plan_.FindStandby(index))};
       if (slot.standby == nullptr || slot.owner == nullptr || has_claim(slot.standby)) {
         slot.standby = nullptr;
-        if (owners_.hints_.reports.standbys().Find({topic.id, index}).has_value()) {
-          owners_.result_.standby_changes.emplace_back(index, std::nullopt);
+        if (plan_.hints.reports.standbys().Find({topic.id, index}).has_value()) {
+          plan_.result.standby_changes.emplace_back(index, std::nullopt);
         }
       } else if (slot.standby != slot.owner) {
         Count(slot, 1);
       }
-      if (has_claim(slot.owner) && !owners_.IsSuspect(index)) {
+      if (has_claim(slot.owner) && !plan_.IsSuspect(index)) {
         slots.push_back(slot);
       }
     }
@@ -177,7 +144,7 @@ class OwnerPlanner::StandbyPlanner {
 
   // Returns false if no node is better than the partition's standby.
   bool Choose(const Slot& slot) {
-    const Weight weight = owners_.weights_[slot.index];
+    const Weight weight = plan_.weights[slot.index];
     for (const auto& [node, of_owner] : slot.owner->backups) {
       node->weight_of_owner = of_owner;
     }
@@ -206,20 +173,22 @@ class OwnerPlanner::StandbyPlanner {
       Count(slot, -1);
     }
     Count({slot.index, slot.owner, best}, 1);
-    owners_.result_.standby_changes.emplace_back(slot.index, best->share->epoch());
+    plan_.result.standby_changes.emplace_back(slot.index, best->share->epoch());
     return true;
   }
 
-  OwnerPlanner& owners_;
+  OwnerPlan& plan_;
   std::vector<Node> nodes_;  // by id
   std::map<const Share*, size_t> positions_;
   std::set<std::string_view> racks_;  // of the candidates
   bool awaits_reports_ = false;
 };
 
-void OwnerPlanner::PlanStandbys() {
-  if (TopicSettings::Of(image_, topic_).has_standbys) {
-    StandbyPlanner(*this).Plan();
+}  // namespace
+
+void PlanStandbys(OwnerPlan& plan) {
+  if (TopicSettings::Of(plan.image, plan.topic).has_standbys) {
+    StandbyPlanner(plan).Plan();
   }
 }
 
