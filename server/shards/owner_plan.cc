@@ -16,7 +16,7 @@ OwnerPlan::OwnerPlan(const Topic& planned_topic, const ActiveBrokers& brokers,
       active(brokers),
       image(brokers.image),
       hints(known),
-      parked(ParkedByOperator(image, topic)),
+      parked(ParkedPartitions(image, topic)),
       owners(static_cast<size_t>(topic.partition_count()), kNoOwner) {
   FindTenures(FindNodes());
 }

@@ -35,7 +35,7 @@ bool StaysWithOwner(const MetadataImage& image, const FailureRules& failures,
 
 bool OffersNothing(const MetadataImage& image, const FailureRules& failures,
                    const NodeReports& reports, const Topic& topic) {
-  const std::set<int32_t> parked = ParkedByOperator(image, topic);
+  const std::set<int32_t> parked = ParkedPartitions(image, topic);
   for (const auto& [index, partition] : topic.partitions) {
     if (parked.contains(index) || failures.IsBroken({topic.id, index})) {
       continue;

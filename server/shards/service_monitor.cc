@@ -246,7 +246,7 @@ void ServiceMonitor::DescribePartitions(TimePoint now, const MetadataImage& imag
                                         const Topic& topic, Description& description,
                                         v1::DataPlaneStatus& status) const {
   ServiceStatus& service = description.service;
-  const std::set<int32_t> parked = ParkedByOperator(image, topic);
+  const std::set<int32_t> parked = ParkedPartitions(image, topic);
   for (const auto& [index, since] : topics_.at(topic.id).unserved) {
     const PartitionKey key{topic.id, index};
     if (parked.contains(index)) {

@@ -2232,7 +2232,7 @@ type DataPlaneStatus_Service struct {
 	UnservedCount      int32                               `protobuf:"varint,4,opt,name=unserved_count,json=unservedCount,proto3" json:"unserved_count,omitempty"`
 	Unassigned         *DataPlaneStatus_Service_Partitions `protobuf:"bytes,5,opt,name=unassigned,proto3" json:"unassigned,omitempty"` // without a node, and not parked
 	ParkedByController *DataPlaneStatus_Service_Partitions `protobuf:"bytes,6,opt,name=parked_by_controller,json=parkedByController,proto3" json:"parked_by_controller,omitempty"`
-	ParkedByOperator   *DataPlaneStatus_Service_Partitions `protobuf:"bytes,7,opt,name=parked_by_operator,json=parkedByOperator,proto3" json:"parked_by_operator,omitempty"`
+	ParkedPartitions   *DataPlaneStatus_Service_Partitions `protobuf:"bytes,7,opt,name=parked_by_operator,json=parkedByOperator,proto3" json:"parked_by_operator,omitempty"`
 	ProbationNodes     []string                            `protobuf:"bytes,8,rep,name=probation_nodes,json=probationNodes,proto3" json:"probation_nodes,omitempty"` // the names of the first 10
 	WildcardNodes      []string                            `protobuf:"bytes,9,rep,name=wildcard_nodes,json=wildcardNodes,proto3" json:"wildcard_nodes,omitempty"`    // the first 10 with an address such as 0.0.0.0, and that address
 	// These two count from the start of the current leadership.
@@ -2316,9 +2316,9 @@ func (x *DataPlaneStatus_Service) GetParkedByController() *DataPlaneStatus_Servi
 	return nil
 }
 
-func (x *DataPlaneStatus_Service) GetParkedByOperator() *DataPlaneStatus_Service_Partitions {
+func (x *DataPlaneStatus_Service) GetParkedPartitions() *DataPlaneStatus_Service_Partitions {
 	if x != nil {
-		return x.ParkedByOperator
+		return x.ParkedPartitions
 	}
 	return nil
 }

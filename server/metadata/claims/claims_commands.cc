@@ -29,7 +29,9 @@ int CountItems(const PartitionSets& sets) {
 
 absl::Status CheckClaimRequest(const v1::ClaimPartitionsRequest& request) {
   KVORUM_RETURN_IF_ERROR(CheckBrokerId(request.broker_id()));
-  if (request.options().ByteSizeLong() > 0) {
+  v1::WriteOptions allowed;
+  allowed.set_validate_only(IsWitnessCheck(request));
+  if (request.options().ByteSizeLong() > allowed.ByteSizeLong()) {
     return InvalidRequest(
         "ClaimPartitions takes no write options; it is safe to repeat without them");
   }
@@ -107,7 +109,7 @@ absl::StatusOr<CommandResult<v1::ClaimPartitionsResponse>> EndLeaseOfExitedNode(
   CommandResult<v1::ClaimPartitionsResponse> result;
   if (stored == nullptr || stored->broker_id() != request.broker_id()) {
     KVORUM_RETURN_IF_ERROR(CheckClaimant(context.image, request));
-  } else if (stored->generation() == context.generation) {
+  } else if (stored->generation() == context.generation && !IsWitnessCheck(request)) {
     result.records.emplace_back().mutable_remove_lease()->set_broker_epoch(request.broker_epoch());
   }
   return result;

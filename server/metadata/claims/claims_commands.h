@@ -12,6 +12,11 @@ namespace kvorum {
 absl::StatusOr<CommandResult<v1::ClaimPartitionsResponse>> Execute(
     const CommandContext& context, const v1::ClaimPartitionsRequest& request);
 
+// Returns true if a witness only asks whether it may end the lease.
+inline bool IsWitnessCheck(const v1::ClaimPartitionsRequest& request) {
+  return request.has_exited() && request.options().validate_only();
+}
+
 inline bool MayGrow(const v1::ClaimPartitionsRequest&, const MetadataImage&) { return false; }
 
 // Returns LOCK_NOT_HELD unless `claim` is held, or INVALID_REQUEST if it is malformed.

@@ -21,7 +21,7 @@ absl::StatusOr<PartitionTarget> PlanManualMove(
   if (item.cancel() || item.replicas_size() != 1) {
     return refuse("an exclusive partition has one owner; name the node that it is to move to");
   }
-  if (ParkedByOperator(image, named.topic).contains(named.key.index)) {
+  if (ParkedPartitions(image, named.topic).contains(named.key.index)) {
     return refuse("it is parked; release it first");
   }
   const BrokerId id(item.replicas(0));

@@ -6,6 +6,16 @@
 #include "server/metadata/configs/config_keys.h"
 
 namespace kvorum {
+namespace {
+
+std::set<int32_t> IndexesInConfig(const MetadataImage& image, const Topic& topic,
+                                  const char* name) {
+  const std::string* list =
+      image.configs().Find({v1::CONFIG_RESOURCE_TYPE_TOPIC, *topic.name, name});
+  return list == nullptr ? std::set<int32_t>() : ParsePartitionIndexes(*list);
+}
+
+}  // namespace
 
 std::set<int32_t> ParsePartitionIndexes(std::string_view list) {
   std::set<int32_t> indexes;
@@ -19,10 +29,12 @@ std::set<int32_t> ParsePartitionIndexes(std::string_view list) {
   return indexes;
 }
 
-std::set<int32_t> ParkedByOperator(const MetadataImage& image, const Topic& topic) {
-  const std::string* list =
-      image.configs().Find({v1::CONFIG_RESOURCE_TYPE_TOPIC, *topic.name, kParkedPartitions});
-  return list == nullptr ? std::set<int32_t>() : ParsePartitionIndexes(*list);
+std::set<int32_t> ParkedPartitions(const MetadataImage& image, const Topic& topic) {
+  return IndexesInConfig(image, topic, kParkedPartitions);
+}
+
+std::set<int32_t> ParkedByController(const MetadataImage& image, const Topic& topic) {
+  return IndexesInConfig(image, topic, kParkedByController);
 }
 
 }  // namespace kvorum

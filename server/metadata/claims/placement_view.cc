@@ -100,7 +100,7 @@ v1::PartitionOwner DescribeOwner(const MetadataImage& image, const ShardReports&
     const bool is_full =
         reports.StateAt(leader->epoch, {topic.id, index}) == PartitionOwner::STATE_OVER_LIMIT;
     owner.set_state(is_full ? PartitionOwner::STATE_OVER_LIMIT : PartitionOwner::STATE_WAITING);
-  } else if (ParkedByOperator(image, topic).contains(index)) {
+  } else if (ParkedPartitions(image, topic).contains(index)) {
     owner.set_state(PartitionOwner::STATE_PARKED);
   } else {
     owner.set_state(reports.StateWithoutNode({topic.id, index}));

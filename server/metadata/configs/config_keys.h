@@ -25,11 +25,12 @@ inline constexpr char kLevellingDelay[] = "levelling.delay.ms";
 inline constexpr char kLevellingByLoad[] = "levelling.by.load";
 inline constexpr char kMovesPerHour[] = "levelling.moves.per.hour";
 inline constexpr char kParkedPartitions[] = "parked.partitions";
+inline constexpr char kParkedByController[] = "parked.by.controller";
 inline constexpr char kStandby[] = "standby";
 
 inline bool IsExclusiveTopicKey(std::string_view name) {
   return name == kLevellingDelay || name == kLevellingByLoad || name == kMovesPerHour ||
-         name == kParkedPartitions || name == kStandby;
+         name == kParkedPartitions || name == kParkedByController || name == kStandby;
 }
 
 inline constexpr size_t kMaxConfigValueBytes = 32'767;  // Kafka's: a signed 16-bit length

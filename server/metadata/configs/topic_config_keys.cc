@@ -284,6 +284,11 @@ constexpr auto kInternalTopicKeys = std::to_array<ConfigKeyInfo>({
                   .min = -1,
                   .documentation = "how many partitions may move in an hour to even out the load; "
                                    "-1: as many as the topic has"},
+    ConfigKeyInfo{.name = kParkedByController,
+                  .type = v1::CONFIG_TYPE_LIST,
+                  .form = &kPartitionIndexes,
+                  .documentation = "those of parked.partitions that the controller has parked, "
+                                   "and will try again"},
     ConfigKeyInfo{.name = kParkedPartitions,
                   .type = v1::CONFIG_TYPE_LIST,
                   .form = &kPartitionIndexes,

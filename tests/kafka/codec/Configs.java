@@ -92,7 +92,7 @@ public final class Configs {
           compare(type, name, value);
         }
         checkDefault(type, key, defaults.get(name));
-      } else if (name.matches("levelling\\..*|parked\\.partitions|standby")) {
+      } else if (name.matches("levelling\\..*|parked\\.(partitions|by\\.controller)|standby")) {
         // These are for exclusive topics, so Kafka topics refuse them.
         compare(type, name, "1");
         compare(type, name, "true");
