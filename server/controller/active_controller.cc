@@ -41,14 +41,15 @@ ActiveController::ActiveController(const ControllerConfig& config, uint64_t gene
           [this](BrokerId broker) { replies_.OnReport(broker); }, config.broker_network),
       replies_(config_, generation, plan_, log, brokers_.sessions()),
       sessions_({config_, plan_, replies_, [this](Now now) { return MakeContext(now); }}),
-      exclusive_(plan_, generation, config.policy.max_lease),
+      shards_(plan_, generation, config.policy.max_lease),
       requests_(config.requests, plan_),
       balancing_(config.leader_balance_interval, config.leader_balance_max_changes,
                  &BalanceLeaders),
       unclean_elections_(config.unclean_election_interval, config.leader_balance_max_changes,
                          &ElectUncleanly),
       balance_(
-          std::make_unique<BalanceDriver>(plan_, [this](Now now) { return MakeContext(now); })) {}
+          std::make_unique<BalanceDriver>(plan_, [this](Now now) { return MakeContext(now); })),
+      duties_{&sessions_, &expiring_, &shards_, balance_.get()} {}
 
 ActiveController::~ActiveController() = default;
 
@@ -60,13 +61,30 @@ void ActiveController::Activate(Now now, Epoch epoch, ImagePtr committed) {
   replies_.Start();
   requests_.Start(now.now);
   brokers_.Start(now.now);
-  sessions_.Start(now.now);
-  expiring_.Start(now.now);
-  exclusive_.Start(now.now);
+  for (LeaderDuty* duty : duties_) {
+    duty->Start(now.now);
+  }
   balancing_.Start(now.now);
   unclean_elections_.Start(now.now);
   MaybeBootstrap(now);
   UpdateKafkaRecords(now);
+}
+
+CommandContext ActiveController::MakeContext(Now now, const Caller* caller) {
+  return {.image = *plan_.latest(),
+          .next_offset = log_.log_end_offset(),
+          .wall_ms = now.wall_ms,
+          .random = random_,
+          .liveness = brokers_.sessions(),
+          .voters = [this] { return log_.voter_levels(); },
+          .limits = config_.limits,
+          .generation = generation_,
+          .principal = caller == nullptr ? std::string_view() : std::string_view(caller->principal),
+          .policy = config_.policy,
+          .access = &config_.access,
+          .caller = caller,
+          .sizes = &balance_->sizes(),
+          .assign_owners = &shards::AssignWithoutHints};
 }
 
 void ActiveController::UpdateKafkaRecords(Now now) {
@@ -114,11 +132,12 @@ void ActiveController::Deactivate() {
   past_unclean_elections_ = unclean_elections();
   replies_.InterruptWaits();
   brokers_.Stop();
-  sessions_.Stop();
+  for (LeaderDuty* duty : duties_) {
+    duty->Stop();
+  }
   plan_.Stop();
   balancing_.Stop();
   unclean_elections_.Stop();
-  balance_->Stop();
   replies_.FailPending();
   audit_.OnDeactivated();
 }
@@ -301,16 +320,15 @@ void ActiveController::HandleTimer(Now now) {
     replies_.OnBrokersChanged();  // a rejoining broker may have become unreachable
     brokers_.CheckSessions(now);
   }
-  sessions_.ExpireSessions(now);
-  expiring_.HandleTimer(now);
-  exclusive_.Update(now);
+  for (LeaderDuty* duty : duties_) {
+    duty->HandleTimer(now);
+  }
   UpdateKafkaRecords(now);
   for (PartitionSweep* sweep : {&balancing_, &unclean_elections_}) {
     if (now.now >= sweep->NextDeadline()) {
       plan_.AppendIfAny(now, sweep->Step(now.now, *plan_.latest()));
     }
   }
-  balance_->HandleTimer(now);
   if (now.now >= plan_.next_idle_record()) {
     plan_.AppendBatch(now, {requests_.IdleRecord(now)});
   }
@@ -321,15 +339,15 @@ TimePoint ActiveController::NextExpiry() const {
 }
 
 TimePoint ActiveController::NextDeadline() const {
-  if (plan_.has_ended()) {
+  if (!is_active() || plan_.has_ended()) {
     return NextExpiry();
   }
-  return is_active()
-             ? std::min({NextExpiry(), sessions_.NextSessionExpiry(), expiring_.NextDeadline(),
-                         brokers_.NextDeadline(), exclusive_.NextDeadline(),
-                         plan_.next_idle_record(), balancing_.NextDeadline(),
-                         unclean_elections_.NextDeadline(), balance_->NextDeadline()})
-             : kNever;
+  TimePoint next = std::min({NextExpiry(), brokers_.NextDeadline(), plan_.next_idle_record(),
+                             balancing_.NextDeadline(), unclean_elections_.NextDeadline()});
+  for (const LeaderDuty* duty : duties_) {
+    next = std::min(next, duty->NextDeadline());
+  }
+  return next;
 }
 
 }  // namespace kvorum::controller

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -22,6 +23,7 @@
 #include "server/controller/partition_sweep.h"
 #include "server/controller/request_context.h"
 #include "server/controller/request_history.h"
+#include "server/leader/leader_duty.h"
 #include "server/leader/log_appender.h"
 #include "server/leader/plan.h"
 #include "server/metadata/command.h"
@@ -73,7 +75,7 @@ class ActiveController {
     brokers_.SetFenceObserver(std::move(tell));
   }
   void SetServiceObserver(shards::ShardManager::Observer tell) {
-    exclusive_.SetObserver(std::move(tell));
+    shards_.SetObserver(std::move(tell));
   }
 
   // --- requests. REQUIRES: is_active() ---
@@ -128,11 +130,11 @@ class ActiveController {
   const BrokerLiveness* liveness() const { return is_active() ? &brokers_.sessions() : nullptr; }
   // Returns the soft state of exclusive topics for queries, or null on a standby.
   const shards::NodeReports* shard_reports() const {
-    return is_active() ? &exclusive_.reports() : nullptr;
+    return is_active() ? &shards_.reports() : nullptr;
   }
   // Adds the exclusive topics and their problems to `status`. REQUIRES: is_active().
   void DescribeServices(Now now, const MetadataImage& image, v1::DataPlaneStatus& status) const {
-    exclusive_.Describe(now.now, image, status);
+    shards_.Describe(now.now, image, status);
   }
   const ImagePtr& latest() const { return plan_.latest(); }  // null on standbys
   BalanceDriver& balance() { return *balance_; }
@@ -153,6 +155,7 @@ class ActiveController {
 
   // The caller of a write and the result of authorizing it.
   struct Admission {
+    const Command& command;
     const RequestContext& context;
     const AuthorizationResult& authorization;
     CommandAccount& account;
@@ -161,7 +164,7 @@ class ActiveController {
   // A write is processed in this order: validate its options, authorize it, look up the stored
   // reply if it is a retry, and otherwise run the command's Execute and append the records.
   template <typename Request>
-  void Write(Now now, const Request& request, const RequestContext& context,
+  void Write(Now now, const Command& command, const Request& request, const RequestContext& context,
              const DeferredReplies::Arrival& arrival, Done<CommandReply> done);
   template <typename Response, typename Request>
   absl::StatusOr<Decided<Response>> FindOrAppend(Now now, const Request& request,
@@ -181,6 +184,18 @@ class ActiveController {
   template <typename Response, typename Request>
   absl::StatusOr<CommandResult<Response>> Decide(Now now, const Request& request,
                                                  const Admission& admission);
+
+  // Appends the records of a command, and shows them to the duties.
+  void AppendForCommand(Now now, const Command& command, std::vector<v1::MetadataRecord> records,
+                        bool is_atomic);
+
+  // A renewal has its own path, in lease_renewal.cc.
+  void Write(Now now, const Command& command, const v1::ClaimPartitionsRequest& request,
+             const RequestContext& context, const DeferredReplies::Arrival& arrival,
+             Done<CommandReply> done);
+  absl::StatusOr<CommandReply> RenewLease(Now now, const Command& command,
+                                          const v1::ClaimPartitionsRequest& request,
+                                          const RequestContext& context);
 
   // Sends `reply` once the state that it depends on is committed. An error also waits for a
   // confirmation of the leadership.
@@ -213,7 +228,7 @@ class ActiveController {
   BrokerSupervisor brokers_;
   DeferredReplies replies_;
   ClientSessions sessions_;
-  shards::ShardManager exclusive_;
+  shards::ShardManager shards_;
   RequestHistory requests_;
   ExpiringEntries expiring_{plan_};
   AuditTrail audit_;
@@ -221,8 +236,9 @@ class ActiveController {
   PartitionSweep balancing_;
   PartitionSweep unclean_elections_;
   const std::unique_ptr<BalanceDriver> balance_;
-  int64_t other_unclean_elections_ = 0;  // in latest(), but from before this activation
-  int64_t past_unclean_elections_ = 0;   // from earlier activations
+  const std::vector<LeaderDuty*> duties_;  // members, in the order in which they are called
+  int64_t other_unclean_elections_ = 0;    // in latest(), but from before this activation
+  int64_t past_unclean_elections_ = 0;     // from earlier activations
 };
 
 }  // namespace kvorum::controller

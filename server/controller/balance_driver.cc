@@ -77,7 +77,19 @@ void BalanceDriver::HandleTimer(Now now) {
   }
 }
 
-void BalanceDriver::NoteChange(const v1::BalanceChange& change) {
+void BalanceDriver::BeforeCommand(Now now, const CommandRequest& command) {
+  if (std::holds_alternative<v1::AlterBalanceRequest>(command)) {
+    ExpireSizes(now);
+  }
+}
+
+void BalanceDriver::OnExecuted(const CommandRequest& command,
+                               const google::protobuf::Message& /*response*/) {
+  const auto* request = std::get_if<v1::AlterBalanceRequest>(&command);
+  if (request == nullptr) {
+    return;
+  }
+  const v1::BalanceChange& change = request->change();
   UpdateOutcome(change, unstored_outcome_);
   if (change.action() == v1::BalanceChange::ACTION_CANCEL) {
     // Below level 8, a cancellation may write no record that would invalidate the current round.

@@ -11,6 +11,7 @@
 #include "kvorum/v1/balance.pb.h"
 #include "server/base/time.h"
 #include "server/controller/balance/balance_round.h"
+#include "server/leader/leader_duty.h"
 #include "server/leader/plan.h"
 
 namespace kvorum::controller {
@@ -18,7 +19,7 @@ namespace kvorum::controller {
 // Works towards the stored balancing goals in rounds. Each round is planned off the loop on an
 // immutable image, and its decisions are validated again before they are appended. Owned by
 // ActiveController; loop thread only. Deterministic.
-class BalanceDriver {
+class BalanceDriver final : public LeaderDuty {
  public:
   template <typename T>
   using Done = std::function<void(absl::StatusOr<T>)>;
@@ -31,13 +32,14 @@ class BalanceDriver {
   // Nothing is planned until this is set.
   void SetBackground(Background background) { background_ = std::move(background); }
   // Discards the soft state and fails the pending requests.
-  void Stop();
+  void Stop() override;
 
   // These REQUIRE: the plan is started.
-  TimePoint NextDeadline() const;
-  void HandleTimer(Now now);
-  // Must be called for each change that has been accepted.
-  void NoteChange(const v1::BalanceChange& change);
+  TimePoint NextDeadline() const override;
+  void HandleTimer(Now now) override;
+  void BeforeCommand(Now now, const CommandRequest& command) override;
+  void OnExecuted(const CommandRequest& command,
+                  const google::protobuf::Message& response) override;
   void Describe(Now now, const v1::DescribeBalanceRequest& request,
                 Done<v1::DescribeBalanceResponse> done);
   void CheckStop(const v1::CheckStopRequest& request, Done<v1::CheckStopResponse> done);

@@ -62,7 +62,7 @@ absl::Status ClientSessions::Renew(Now now, const v1::RenewSessionRequest& reque
   return absl::OkStatus();
 }
 
-void ClientSessions::BeforeAppend(TimePoint now, const std::vector<v1::MetadataRecord>& records) {
+void ClientSessions::TrackSessions(TimePoint now, const std::vector<v1::MetadataRecord>& records) {
   for (const v1::MetadataRecord& record : records) {
     if (record.has_session()) {
       GiveWholeTime(now, record.session());
@@ -113,7 +113,7 @@ void ClientSessions::ContinueSweep(TimePoint now) {
   sweep_from_ = next == sessions.end() ? std::nullopt : std::optional(next->key);
 }
 
-void ClientSessions::ExpireSessions(Now now) {
+void ClientSessions::HandleTimer(Now now) {
   ContinueSweep(now.now);
   for (size_t count = 0; count < kExpiryRecordsPerTurn;) {
     const std::optional<std::string> id = expiries_.FirstDue(now.now);
@@ -123,7 +123,7 @@ void ClientSessions::ExpireSessions(Now now) {
     KVORUM_MUTANT(SessionImmortal, return expiries_.Remove(*id));
     std::vector<v1::MetadataRecord> records = EndSession(image(), *image().sessions().Find(*id));
     count += records.size();
-    BeforeAppend(now.now, records);
+    TrackSessions(now.now, records);
     ports_.plan.AppendBatch(now, std::move(records));
   }
   WakeWaiters(now);

@@ -16,6 +16,7 @@
 #include "server/controller/deferred_replies.h"
 #include "server/controller/request_context.h"
 #include "server/leader/deadlines.h"
+#include "server/leader/leader_duty.h"
 #include "server/leader/plan.h"
 #include "server/metadata/command.h"
 
@@ -24,7 +25,7 @@ namespace kvorum::controller {
 // Tracks the expiry of client sessions and the calls that wait for locks. Both are soft state; the
 // sessions and the lock queues are in the metadata. Owned by ActiveController; loop thread only.
 // Every `done` is called exactly once.
-class ClientSessions {
+class ClientSessions final : public LeaderDuty {
  public:
   template <typename T>
   using Done = DeferredReplies::Done<T>;
@@ -42,9 +43,8 @@ class ClientSessions {
 
   // Gives every session its full time to live, because the previous leader may just have renewed it
   // (metadata rule K2).
-  void Start(TimePoint now);
-  // REQUIRES: the plan is not yet stopped.
-  void Stop();
+  void Start(TimePoint now) override;
+  void Stop() override;
 
   // REQUIRES: the leadership was confirmed after the request arrived.
   absl::Status Renew(Now now, const v1::RenewSessionRequest& request, const CallerPtr& caller);
@@ -52,14 +52,15 @@ class ClientSessions {
   void Acquire(Now now, const v1::AcquireLockRequest& request, const RequestContext& context,
                Done<v1::AcquireLockResponse> done);
 
-  // Tracks the sessions that `records` open and end. Called before they are appended.
-  void BeforeAppend(TimePoint now, const std::vector<v1::MetadataRecord>& records);
-  // Re-evaluates the waiting calls that ended sessions affect, one for each lock. Also schedules
-  // the end of sessions whose principal was just blocked.
-  void WakeWaiters(Now now);
+  void BeforeAppend(Now now, const CommandRequest& /*command*/,
+                    const std::vector<v1::MetadataRecord>& records) override {
+    TrackSessions(now.now, records);
+  }
+  void AfterCommand(Now now, const CommandRequest& /*command*/) override { WakeWaiters(now); }
 
-  void ExpireSessions(Now now);
-  TimePoint NextSessionExpiry() const {
+  // Ends the sessions that have expired.
+  void HandleTimer(Now now) override;
+  TimePoint NextDeadline() const override {
     return sweep_from_.has_value() ? started_ : expiries_.Next();
   }
   // Answers the calls whose wait has ended by `now`, or all calls for kNever. Appends nothing.
@@ -78,6 +79,11 @@ class ClientSessions {
     Cancellation::Watch watch{};
   };
 
+  // Tracks the sessions that `records` open and end. Called before they are appended.
+  void TrackSessions(TimePoint now, const std::vector<v1::MetadataRecord>& records);
+  // Re-evaluates the waiting calls that ended sessions affect, one for each lock. Also schedules
+  // the end of sessions whose principal was just blocked.
+  void WakeWaiters(Now now);
   void GiveWholeTime(TimePoint now, const v1::SessionRecord& session);
   void OnEnding(const v1::SessionRecord& session);
   // Visits the next slice of the sessions. It sets the deadlines that are missing since Start, and

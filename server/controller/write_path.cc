@@ -9,7 +9,6 @@
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
 #include "server/controller/active_controller.h"
-#include "server/controller/balance_driver.h"
 #include "server/controller/stored_reply.h"
 #include "server/controller/write_reason.h"
 #include "server/metadata/access/allowed_items.h"
@@ -59,23 +58,6 @@ absl::Status CheckAnythingAllowed(const Request& request,
 
 }  // namespace
 
-CommandContext ActiveController::MakeContext(Now now, const Caller* caller) {
-  return {.image = *plan_.latest(),
-          .next_offset = log_.log_end_offset(),
-          .wall_ms = now.wall_ms,
-          .random = random_,
-          .liveness = brokers_.sessions(),
-          .voters = [this] { return log_.voter_levels(); },
-          .limits = config_.limits,
-          .generation = generation_,
-          .principal = caller == nullptr ? std::string_view() : std::string_view(caller->principal),
-          .policy = config_.policy,
-          .access = &config_.access,
-          .caller = caller,
-          .sizes = &balance_->sizes(),
-          .assign_owners = &shards::AssignWithoutHints};
-}
-
 CommandAccount ActiveController::MakeAccount(Now now, const RequestContext& context) {
   if (context.quota_client == nullptr || plan_.latest()->quotas().quotas.empty()) {
     return {};
@@ -113,22 +95,33 @@ void ActiveController::HandleCommand(Now now, const Command& command, RequestCon
     done(std::move(status));
     return;
   }
-  if (std::holds_alternative<v1::AlterBalanceRequest>(command)) {
-    balance_->ExpireSizes(now);
-  }
   const DeferredReplies::Arrival arrival = replies_.Arrive(context.deadline);
-  expiring_.AdvanceClock(now);
-  std::visit([&](const auto& request) { Write(now, request, context, arrival, std::move(done)); },
-             command);
-  sessions_.WakeWaiters(now);
-  if (std::holds_alternative<v1::ClaimPartitionsRequest>(command)) {
-    exclusive_.Update(now);  // the new assignment shares the command's sync
+  for (LeaderDuty* duty : duties_) {
+    duty->BeforeCommand(now, command);
+  }
+  std::visit(
+      [&](const auto& request) { Write(now, command, request, context, arrival, std::move(done)); },
+      command);
+  for (LeaderDuty* duty : duties_) {
+    duty->AfterCommand(now, command);
+  }
+}
+
+void ActiveController::AppendForCommand(Now now, const Command& command,
+                                        std::vector<v1::MetadataRecord> records, bool is_atomic) {
+  for (LeaderDuty* duty : duties_) {
+    duty->BeforeAppend(now, command, records);
+  }
+  plan_.AppendRecords(now, std::move(records), is_atomic);
+  for (LeaderDuty* duty : duties_) {
+    duty->AfterAppend(now.now);
   }
 }
 
 template <typename Request>
-void ActiveController::Write(Now now, const Request& request, const RequestContext& context,
-                             const DeferredReplies::Arrival& arrival, Done<CommandReply> done) {
+void ActiveController::Write(Now now, const Command& command, const Request& request,
+                             const RequestContext& context, const DeferredReplies::Arrival& arrival,
+                             Done<CommandReply> done) {
   const v1::WriteOptions& options = request.options();
   if (absl::Status status = CheckWriteOptions(options); !status.ok()) {
     done(std::move(status));  // depends only on the request
@@ -157,7 +150,7 @@ void ActiveController::Write(Now now, const Request& request, const RequestConte
   using Response = decltype(kvorum::Execute(MakeContext(now), request)->response);
   CommandAccount account = MakeAccount(now, context);
   absl::StatusOr<Decided<Response>> decided =
-      FindOrAppend<Response>(now, request, {context, authorization, account}, *id);
+      FindOrAppend<Response>(now, request, {command, context, authorization, account}, *id);
   if (GetErrorReason(decided.status()) == ErrorReason::DISK_SPACE_LOW &&
       !options.has_first_attempt_age_ms()) {
     done(std::move(decided).status());  // holds whether or not the plan commits
@@ -167,21 +160,9 @@ void ActiveController::Write(Now now, const Request& request, const RequestConte
     replies_.Send<CommandReply>(std::move(decided).status(), arrival, std::move(done));
     return;
   }
-  // A renewal does not wait for the commit of that position.
-  if (!std::is_same_v<Request, v1::ClaimPartitionsRequest>) {
-    *decided->response.mutable_header()->mutable_applied() = replies_.ToPosition(decided->end);
-  }
+  *decided->response.mutable_header()->mutable_applied() = replies_.ToPosition(decided->end);
   if (authorization.hides_explanations) {
     HideExplanations(decided->response);
-  }
-  if constexpr (std::is_same_v<Request, v1::ClaimPartitionsRequest>) {
-    if (exclusive_.IsCommitted(BrokerEpoch(request.broker_epoch()))) {
-      KVORUM_MUTANT(ServiceLeaseUnconfirmed, return done(CommandReply(decided->response)));
-      // Other writes must not delay a renewal.
-      replies_.SendConfirmed<CommandReply>(CommandReply(std::move(decided->response)),
-                                           std::move(done));
-      return;
-    }
   }
   if (*reserved == nullptr) {
     replies_.Send<CommandReply>(CommandReply(std::move(decided->response)), arrival,
@@ -282,16 +263,9 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
     audit_.NoteRefusedCreations(now.now, admission.context.caller.get(),
                                 admission.account.refused_creations);
   }
-  if constexpr (std::is_same_v<Request, v1::ClaimPartitionsRequest>) {
-    exclusive_.NoteRefusal(request, admission.context.caller.get(), decision.status());
-  }
   KVORUM_ASSIGN_OR_RETURN(CommandResult<Response> result, std::move(decision));
-  if constexpr (std::is_same_v<Request, v1::ClaimPartitionsRequest>) {
-    exclusive_.NoteCall(now.now, request, result.records);
-  }
-  const bool has_records = !result.records.empty();
   OffsetAndEpoch end = plan_.latest()->provenance().position();
-  if (has_records && !request.options().validate_only()) {
+  if (!result.records.empty() && !request.options().validate_only()) {
     if (identity.has_value()) {
       KVORUM_RETURN_IF_ERROR(requests_.Remember(
           now, *identity, EncodeReply<Request>(result.response, admission), result.records));
@@ -300,15 +274,8 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
                               log_.log_end_offset());
     audit_.Note(admission.context.caller.get(), result.records, *plan_.latest(),
                 log_.log_end_offset());
-    sessions_.BeforeAppend(now.now, result.records);
-    exclusive_.BeforeAppend(now.now, result.records);
-    if constexpr (std::is_same_v<Request, v1::AlterPartitionReassignmentsRequest> ||
-                  std::is_same_v<Request, v1::CommitRequest>) {
-      exclusive_.NoteManualMoves(now, result.records);
-    }
-    plan_.AppendRecords(now, std::move(result.records), result.is_atomic);
+    AppendForCommand(now, admission.command, std::move(result.records), result.is_atomic);
     end = plan_.latest()->provenance().position();
-    exclusive_.AfterAppend(now.now);
     VisitRegistrations(request,
                        [&](BrokerId broker) { brokers_.OnRegistrationChanged(now, broker); });
     if constexpr (std::is_same_v<Request, v1::EnableKafkaRequest> ||
@@ -316,15 +283,9 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
       UpdateKafkaRecords(now);
     }
   }
-  if constexpr (std::is_same_v<Request, v1::ClaimPartitionsRequest>) {
-    exclusive_.NoteRenewal(now.now, request, result.response, has_records);
-  } else if constexpr (std::is_same_v<Request, v1::AlterBalanceRequest>) {
-    if (!request.options().validate_only()) {
-      balance_->NoteChange(request.change());
-    }
-  } else if constexpr (std::is_same_v<Request, v1::AlterConfigsRequest>) {
-    if (!request.options().validate_only()) {
-      exclusive_.NoteReleases(request, result.response);
+  if (!request.options().validate_only()) {
+    for (LeaderDuty* duty : duties_) {
+      duty->OnExecuted(admission.command, result.response);
     }
   }
   return Decided<Response>{std::move(result.response), end};

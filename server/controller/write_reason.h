@@ -15,7 +15,6 @@ namespace kvorum::controller {
 template <typename Request>
 constexpr bool kIsOfBrokerItself = std::is_same_v<Request, v1::RegisterBrokerRequest> ||
                                    std::is_same_v<Request, v1::AlterPartitionRequest> ||
-                                   std::is_same_v<Request, v1::ClaimPartitionsRequest> ||
                                    std::is_same_v<Request, v1::AssignReplicasToDirsRequest> ||
                                    std::is_same_v<Request, v1::AllocateProducerIdsRequest>;
 

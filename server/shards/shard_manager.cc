@@ -129,10 +129,11 @@ void ShardManager::NoteDeclines(TimePoint now, const v1::ClaimPartitionsRequest&
   }
 }
 
-void ShardManager::BeforeAppend(TimePoint now, const std::vector<v1::MetadataRecord>& records) {
+void ShardManager::BeforeAppend(Now now, const CommandRequest& command,
+                                const std::vector<v1::MetadataRecord>& records) {
   for (const v1::MetadataRecord& record : records) {
     if (record.has_lease()) {
-      Renew(now, record.lease());
+      Renew(now.now, record.lease());
       MarkTopicsOf(record.lease());
       const BrokerEpoch epoch(record.lease().broker_epoch());
       if (const v1::LeaseRecord* before = image().claims().FindLease(epoch)) {
@@ -141,7 +142,7 @@ void ShardManager::BeforeAppend(TimePoint now, const std::vector<v1::MetadataRec
         arrived_.push_back(epoch);
       }
     } else if (record.has_remove_lease()) {
-      OnLeaseEnding(now, BrokerEpoch(record.remove_lease().broker_epoch()));
+      OnLeaseEnding(now.now, BrokerEpoch(record.remove_lease().broker_epoch()));
     } else if (record.topic().exclusive()) {
       marked_.insert(Uuid::FromBytes(record.topic().topic_id()).value());
     } else if (record.has_remove_topic()) {
@@ -151,6 +152,23 @@ void ShardManager::BeforeAppend(TimePoint now, const std::vector<v1::MetadataRec
     } else if (IsExclusiveTopicKey(record.remove_config().name())) {
       MarkTopic(record.remove_config().resource_name());
     }
+  }
+  if (std::holds_alternative<v1::AlterPartitionReassignmentsRequest>(command) ||
+      std::holds_alternative<v1::CommitRequest>(command)) {
+    NoteManualMoves(now, records);
+  }
+}
+
+void ShardManager::OnExecuted(const CommandRequest& command,
+                              const google::protobuf::Message& response) {
+  if (const auto* request = std::get_if<v1::AlterConfigsRequest>(&command)) {
+    NoteReleases(*request, dynamic_cast<const v1::AlterConfigsResponse&>(response));
+  }
+}
+
+void ShardManager::AfterCommand(Now now, const CommandRequest& command) {
+  if (std::holds_alternative<v1::ClaimPartitionsRequest>(command)) {
+    HandleTimer(now);  // the new assignment shares the renewal's sync
   }
 }
 
@@ -227,7 +245,7 @@ TimePoint ShardManager::NextDeadline() const {
                    GenerationDeadline()});
 }
 
-void ShardManager::Update(Now now) {
+void ShardManager::HandleTimer(Now now) {
   ExpireLeases(now);
   if (now.now >= GenerationDeadline()) {
     v1::MetadataRecord record;

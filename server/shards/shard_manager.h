@@ -12,6 +12,7 @@
 #include "kvorum/v1/broker.pb.h"
 #include "kvorum/v1/config.pb.h"
 #include "server/leader/deadlines.h"
+#include "server/leader/leader_duty.h"
 #include "server/leader/plan.h"
 #include "server/metadata/acls/caller.h"
 #include "server/shards/decline_backoffs.h"
@@ -24,42 +25,43 @@ class ServiceMonitor;
 
 // Expires leases, and keeps the partitions of exclusive topics assigned to the brokers that serve
 // them. Owned by ActiveController; loop thread only. Deterministic.
-class ShardManager {
+class ShardManager final : public controller::LeaderDuty {
  public:
   ShardManager(controller::Plan& plan, uint64_t generation, Duration max_lease);
-  ~ShardManager();
+  ~ShardManager() override;
 
   // Sets the observer that gets a line for each crash, probation, parking and group of moves.
   using Observer = std::function<void(const std::string& line)>;
   void SetObserver(Observer observer) { observer_ = std::move(observer); }
 
   // Gives every lease its full duration, because its renewals went to the previous leader.
-  void Start(TimePoint now);
+  void Start(TimePoint now) override;
 
-  // These take an accepted command and its records, before the records are appended.
-  // NoteCall clears the records of a witness's report that is to have no effect.
+  void BeforeAppend(Now now, const CommandRequest& command,
+                    const std::vector<v1::MetadataRecord>& records) override;
+  void AfterAppend(TimePoint now) override;
+  void OnExecuted(const CommandRequest& command,
+                  const google::protobuf::Message& response) override;
+  void AfterCommand(Now now, const CommandRequest& command) override;
+  void HandleTimer(Now now) override;
+  TimePoint NextDeadline() const override;
+
+  // --- for the handler of ClaimPartitions ---
+  // Takes an accepted call before its records are appended. It clears the records of a witness's
+  // report that is to have no effect.
   void NoteCall(TimePoint now, const v1::ClaimPartitionsRequest& request,
                 std::vector<v1::MetadataRecord>& records);
-  void BeforeAppend(TimePoint now, const std::vector<v1::MetadataRecord>& records);
-  void NoteManualMoves(Now now, const std::vector<v1::MetadataRecord>& records);
-  // These follow the records of an accepted command.
-  void AfterAppend(TimePoint now);
-  // Renews the lease, and adds the node's readiness and standbys to `response`.
+  // Follows the records. Renews the lease, and adds the node's readiness and standbys to
+  // `response`.
   void NoteRenewal(TimePoint now, const v1::ClaimPartitionsRequest& request,
                    v1::ClaimPartitionsResponse& response, bool has_records);
-  // Clears the suspects that are subtracted from the config parked.partitions.
-  void NoteReleases(const v1::AlterConfigsRequest& request,
-                    const v1::AlterConfigsResponse& response);
   // Takes a renewal of an ended lease or registration as proof that its process has not crashed.
   void NoteRefusal(const v1::ClaimPartitionsRequest& request, const Caller* caller,
                    const absl::Status& why);
   // Returns true if the lease exists, and all records about it are committed.
   bool IsCommitted(BrokerEpoch lease) const;
 
-  // Appends the changes that are due. REQUIRES: the plan is started.
-  void Update(Now now);
-  TimePoint NextDeadline() const;
-
+  // --- queries ---
   const NodeReports& reports() const { return reports_; }
   // Adds the exclusive topics and their problems to `status`. REQUIRES: the plan is started.
   void Describe(TimePoint now, const MetadataImage& committed, v1::DataPlaneStatus& status) const;
@@ -98,6 +100,10 @@ class ShardManager {
   void Assign(Now now, const Topic& topic);
   void UnregisterDepartedNodes(Now now);
 
+  void NoteManualMoves(Now now, const std::vector<v1::MetadataRecord>& records);
+  // Clears the suspects that are subtracted from the config parked.partitions.
+  void NoteReleases(const v1::AlterConfigsRequest& request,
+                    const v1::AlterConfigsResponse& response);
   bool AppliesFailureRules() const;
   // Returns true if the renewal can change the assignment.
   bool NoteProgress(TimePoint now, const v1::LeaseRecord& lease,
