@@ -93,6 +93,7 @@ LeaseKeeper::Pause LeaseKeeper::Step() {
     }
     return std::nullopt;
   }
+  renewal->request.mutable_progress()->set_has_failed(!node_.error().empty());
   renewal->request.set_capacity(node_.options().capacity);
   renewal->request.set_broker_id(member.id);
   renewal->request.set_broker_epoch(member.epoch);

@@ -29,6 +29,7 @@ class LeaseKeeper:
         self._witness = witness
         self._changed = Signal(client._loop)
         self._is_due = False
+        self.has_failed = False  # the controller then counts the stop as a crash
         self._state = LeaseState(terms)
         # Loop only.
         self._calls: set[asyncio.Task[float]] = set()
@@ -88,6 +89,7 @@ class LeaseKeeper:
         request = renewal.request
         request.broker_id, request.broker_epoch = self._membership.broker_id, epoch
         request.capacity = self._terms.capacity
+        request.progress.has_failed = self.has_failed
         request.load.CopyFrom(v1.LoadReport(clock_ms=round(renewal.sent * 1000), tokens=loads, totals=loads.values()))
         call = asyncio.create_task(self._renew(renewal))
         self._calls.add(call)

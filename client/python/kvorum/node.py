@@ -263,6 +263,10 @@ class Node(BasicNode):
         """Whether the node has opened a partition, or there is none to try. Use it for a readiness probe."""
         return not self._client._loop.is_inherited and self._lease.is_proven
 
+    def _fail(self, error: BaseException) -> None:
+        self._lease.has_failed = True
+        super()._fail(error)
+
     def _supervise(self) -> None:
         if self._witness is None:
             return super()._supervise()

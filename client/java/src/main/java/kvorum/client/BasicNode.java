@@ -123,6 +123,13 @@ public abstract class BasicNode implements AutoCloseable {
     new Worker("kvorum-failure", this::complete).start();
   }
 
+  /** Returns true if the node stops because it has failed, which counts as a crash. */
+  boolean hasFailed() {
+    synchronized (ended) {
+      return failure != null || ownership.hasExitedInCallback;
+    }
+  }
+
   private void complete() {
     if (failure == null) {
       ended.complete(null);

@@ -89,6 +89,7 @@ final class LeaseKeeper {
       return null;
     }
     ClaimPartitionsRequest request = renewal.request().toBuilder()
+        .setProgress(renewal.request().getProgress().toBuilder().setHasFailed(node.hasFailed()))
         .setBrokerId(node.membership.id()).setBrokerEpoch(node.epoch())
         .setCapacity(node.options.capacity).setLoad(loads.report(renewal.request())).build();
     if (request.getBrokerEpoch() < 0) {

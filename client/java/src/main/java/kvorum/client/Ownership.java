@@ -34,6 +34,7 @@ final class Ownership {
   private Consumer<Worker> starter;
   private final PartitionTable table;
   private boolean closed;
+  volatile boolean hasExitedInCallback;
 
   /** {@code onProgress} follows each callback, with an Error or the cause of a failed opening. */
   Ownership(NodeOptions options, Consumer<Throwable> onProgress) {
@@ -113,6 +114,7 @@ final class Ownership {
         Slot slot = slots.get(i);
         if (slot.worker.isExiting()) {
           if (slot.task != null) {
+            hasExitedInCallback = true;
             locked.finish(slot.task, false, System.nanoTime());
           }
           slots.set(i, new Slot(slot.group));
