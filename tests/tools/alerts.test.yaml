@@ -97,6 +97,18 @@ tests:
         eval_time: 25m
         exp_samples: [{labels: '{alertname="KvorumUnservedPartitions"}', value: 1}]
 
+  - name: a pod in back-off crashes every six minutes
+    interval: 1m
+    input_series:
+      - *up
+      - *active
+      - series: 'kvorum_service_crashes_total{job="kvorum",instance="a",topic="carts"}'
+        values: '0x5 1x5 2x5 3x5 4x5 5x5 6x5 7x5'
+    promql_expr_test:
+      - expr: min_over_time((count(ALERTS{alertname="KvorumNodesCrashing",alertstate="firing"}) or vector(0))[10m:1m])
+        eval_time: 42m
+        exp_samples: [{labels: '{}', value: 1}]
+
   - name: balancing is blocked
     interval: 1m
     input_series:

@@ -84,7 +84,10 @@ groups:
             `kvorumctl status` names the partitions, and tells whether they are parked, lack a node or are not open yet.
 
       - alert: KvorumNodesCrashing
-        expr: increase(kvorum_service_crashes_total[15m]) > 3
+        # The second part matches a pod that Kubernetes restarts only every five minutes.
+        expr: >-
+          increase(kvorum_service_crashes_total[15m]) > 3
+          or (increase(kvorum_service_crashes_total[30m]) > 3 and increase(kvorum_service_crashes_total[7m]) > 0)
         for: 2m
         labels: {severity: warning}
         annotations:
