@@ -26,7 +26,8 @@ spec:
         fsGroup: 7400
         seccompProfile: {type: RuntimeDefault}
       # The witness ends the node's lease as soon as its process has exited. It has its own container, because running
-      # out of memory can kill a whole one. As a sidecar, it starts before the service and stops after it.
+      # out of memory can kill a whole one. As a sidecar, it stops after the service. It has no probe, because the
+      # service must start even if the witness cannot.
       initContainers:
         - name: witness
           image: kvorum
@@ -37,11 +38,6 @@ spec:
           env:
             - {name: KVORUM_ENDPOINTS, value: "kvorum-0.kvorum:7400,kvorum-1.kvorum:7400,kvorum-2.kvorum:7400"}
             - {name: KVORUM_TLS_DIRECTORY, value: /etc/visits-tls}
-          startupProbe:
-            exec: {command: [test, -S, /run/kvorum/witness.sock]}
-            periodSeconds: 1
-            timeoutSeconds: 5
-            failureThreshold: 60
           # A CPU limit would delay its report.
           resources:
             requests: {cpu: 10m, memory: 32Mi}
