@@ -10,7 +10,8 @@ namespace kvorum {
 QueuedRenewals::Key QueuedRenewals::KeyOf(const Call& call) {
   const auto& request = std::get<v1::ClaimPartitionsRequest>(call.command);
   return {request.broker_id(), request.broker_epoch(),
-          call.context.caller == nullptr ? std::string() : call.context.caller->principal};
+          call.context.caller == nullptr ? std::string() : call.context.caller->principal,
+          request.options().validate_only()};
 }
 
 bool QueuedRenewals::Add(const Key& key, Call call) {

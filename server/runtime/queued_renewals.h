@@ -22,8 +22,8 @@ class QueuedRenewals {
     RequestContext context;
     std::function<void(absl::StatusOr<controller::CommandReply>)> done;
   };
-  // A node's id and epoch, and the caller's principal.
-  using Key = std::tuple<int32_t, int64_t, std::string>;
+  // A node's id and epoch, the caller's principal, and whether the call is only a witness's check.
+  using Key = std::tuple<int32_t, int64_t, std::string, bool>;
 
   static Key KeyOf(const Call& call);
 

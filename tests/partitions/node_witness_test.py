@@ -85,13 +85,25 @@ class WitnessTest(Scenario):
         self.witness.expect("reported the exit")
         self.fleet.await_shares(b, count=2)
 
+    def test_each_leader_shows_the_nodes_that_have_a_witness(self) -> None:
+        def flags() -> list[bool]:
+            nodes = self.quorum.ctl("topic", "get", "shards")["placement"]["nodes"]
+            return [bool(node.get("has_witness")) for node in sorted(nodes, key=lambda node: node["name"])]
+
+        self.start_pair("ephemeral")
+        self.until(lambda: flags() == [True, False])
+        self.quorum.kill_all()
+        self.quorum.start(1)
+        self.until(lambda: flags() == [True, False])
+        self.assert_lease_lasts("a check")
+
     def test_a_witness_of_another_cluster_reports_nothing(self) -> None:
         """Equal ids and epochs are likely in two new clusters, so such a report could end a running node's lease."""
         witness = start_witness(self.enterContext(Quorum(self.quorum.bin_dir, size=1)), self.path)
         a = self.fleet.add(LANGUAGE, SHORT_LEASE_S, traits="ephemeral", witness=self.path)
         self.fleet.create_shards(1)
         self.fleet.await_shares(a, count=1)
-        self.await_connection()
+        witness.expect("cannot end the lease.*the node is not in cluster")
         a.kill()
         witness.expect("cannot report the exit.*the node is not in cluster")
 

@@ -51,13 +51,14 @@ void PrintPlacedNodes(const v1::TopicPlacement& placement, std::ostream& out) {
   out << fmt::format("\nNodes, levelled by {} (100% is an even share):\n",
                      placement.levels_by_load() ? "load" : "partition count");
   const double longest = std::max(1.0, placement.nodes(0).use());
-  Table table({"NODE", ">ID", "RACK", ">CAPACITY", ">PARTITIONS", ">STANDBYS", ">LOAD", "USE"});
+  Table table(
+      {"NODE", ">ID", "RACK", ">CAPACITY", ">PARTITIONS", ">STANDBYS", "WITNESS", ">LOAD", "USE"});
   for (const v1::TopicPlacement::Node& node : placement.nodes()) {
     table.Add({node.name(), CountText(node.broker_id()), TextOrDash(node.rack()),
                node.capacity() > 0 ? fmt::format("{}", node.capacity()) : "-",
                CountText(node.partition_count()),
                placement.has_standbys() ? CountText(node.standby_count()) : "-",
-               LoadRateText(node.load()),
+               node.has_witness() ? "yes" : "no", LoadRateText(node.load()),
                fmt::format("{:3.0f}% {}", 100 * node.use(), UseBar(node.use(), longest))});
   }
   table.Print(out);

@@ -6,7 +6,10 @@
 #include <future>
 #include <limits>
 #include <list>
+#include <map>
 #include <mutex>
+#include <string>
+#include <vector>
 
 #include "client/cli/cli.h"
 #include "client/cli/json.h"
@@ -23,8 +26,8 @@ struct WitnessArgs {
   bool allows_group = false;
 };
 
-// Reports exits to the controllers, each from its own thread. Owned by RunWitness; Print and Warn
-// are thread-safe.
+// Checks the connected nodes, and reports exits to the controllers, each from its own thread. Owned
+// by RunWitness; Print and Warn are thread-safe.
 class ExitReporter {
  public:
   explicit ExitReporter(const CommandContext& context) : context_(context) {
@@ -34,7 +37,7 @@ class ExitReporter {
   ~ExitReporter() {
     const std::scoped_lock lock(mutex_);
     is_stopping_ = true;
-    stopping_.notify_all();
+    changed_.notify_all();
   }
 
   void Report(const WitnessedLease& node) {
@@ -42,6 +45,16 @@ class ExitReporter {
       return task.wait_for(milliseconds(0)) == std::future_status::ready;
     });
     tasks_.push_back(std::async(std::launch::async, &ExitReporter::SendReport, this, node));
+  }
+
+  // Sets the nodes that are connected, and has the new ones checked at once.
+  void SetConnected(std::vector<WitnessedLease> nodes) {
+    const std::scoped_lock lock(mutex_);
+    if (nodes != connected_) {
+      connected_ = std::move(nodes);
+      has_new_nodes_ = true;
+      changed_.notify_all();
+    }
   }
 
   void Print(const std::string& event) {
@@ -64,13 +77,24 @@ class ExitReporter {
   // Returns false if the witness is stopping.
   bool Pause(milliseconds time) {
     std::unique_lock lock(mutex_);
-    return !stopping_.wait_for(lock, time, [this] { return is_stopping_; });
+    return !changed_.wait_for(lock, time, [this] { return is_stopping_; });
   }
+
+  // The result of a node's last check.
+  struct Check {
+    int32_t leader_epoch = -1;  // of the leader that has accepted it
+    bool has_warned = false;
+  };
+  using Checks = std::map<std::string, Check>;  // by the node's name
 
   // Follows the leader, so that a report needs no handshake. These calls need no permission.
   void StayConnected() {
     bool was_reached = true;
-    do {
+    Checks checks;
+    for (std::unique_lock lock(mutex_); !is_stopping_;) {
+      const std::vector<WitnessedLease> nodes = connected_;
+      has_new_nodes_ = false;
+      lock.unlock();
       const auto cluster = context_.client->DescribeCluster({}, ShortCall());
       if (cluster.ok() && cluster->header().leader_id() != cluster->header().node_id()) {
         context_.client->DescribeQuorumOfLeader(ShortCall());
@@ -78,7 +102,35 @@ class ExitReporter {
       if (std::exchange(was_reached, cluster.ok()) && !cluster.ok()) {
         Warn("cannot reach a controller: " + ToText(cluster.error()));
       }
-    } while (Pause(std::chrono::seconds(3)));
+      if (cluster.ok()) {
+        checks = CheckNodes(nodes, cluster->header().leader_epoch(), std::move(checks));
+      }
+      lock.lock();
+      changed_.wait_for(lock, std::chrono::seconds(3),
+                        [this] { return is_stopping_ || has_new_nodes_; });
+    }
+  }
+
+  // Asks each leader once whether this witness may end the leases, so that a wrong certificate or
+  // cluster shows before the first crash.
+  Checks CheckNodes(const std::vector<WitnessedLease>& nodes, int32_t leader_epoch, Checks before) {
+    Checks checks;
+    for (const WitnessedLease& node : nodes) {
+      Check& check = checks[NameOf(node)] = before[NameOf(node)];
+      if (check.leader_epoch >= leader_epoch || !Pause({})) {
+        continue;
+      }
+      const auto response = Send(node, /*only_checks=*/true);
+      // The controllers up to release 0.5 authorize the call, and then refuse its option.
+      if (response.ok() || response.error().reason == v1::INVALID_REQUEST ||
+          HasEnded(response.error())) {
+        check = {.leader_epoch = leader_epoch};
+      } else if (!std::exchange(check.has_warned, true)) {
+        Warn(fmt::format("cannot end the lease of {} after a crash: {}", NameOf(node),
+                         ToText(response.error())));
+      }
+    }
+    return checks;
   }
 
   static std::string NameOf(const WitnessedLease& node) {
@@ -110,7 +162,7 @@ class ExitReporter {
     return cluster_id_ = id;
   }
 
-  Result<v1::ClaimPartitionsResponse> Send(const WitnessedLease& node) {
+  Result<v1::ClaimPartitionsResponse> Send(const WitnessedLease& node, bool only_checks) {
     const Result<std::string> cluster_id = FindCluster(node);
     if (!cluster_id.ok()) {
       return cluster_id.error();
@@ -123,6 +175,9 @@ class ExitReporter {
         google::protobuf::util::TimeUtil::MillisecondsToDuration(node.lease.count());
     request.set_highest_token(std::numeric_limits<int64_t>::max());
     request.set_has_exited(true);
+    if (only_checks) {
+      request.mutable_options()->set_validate_only(true);
+    }
     return context_.client->ClaimPartitions(request, ShortCall());
   }
 
@@ -134,7 +189,7 @@ class ExitReporter {
     const std::string name = NameOf(node);
     const auto lease_end = std::chrono::steady_clock::now() + node.lease;
     for (Backoff backoff(milliseconds(20), milliseconds(1'000), RandomSeed());;) {
-      const auto response = Send(node);
+      const auto response = Send(node, /*only_checks=*/false);
       if (response.ok()) {
         return Print("reported the exit of " + name);
       }
@@ -151,10 +206,12 @@ class ExitReporter {
   const CommandContext& context_;
   std::mutex output_mutex_;
   std::mutex mutex_;
-  std::condition_variable stopping_;
-  bool is_stopping_ = false;            // guarded by mutex_
-  std::string cluster_id_;              // guarded by mutex_
-  std::list<std::future<void>> tasks_;  // their destructors wait for them
+  std::condition_variable changed_;
+  bool is_stopping_ = false;               // guarded by mutex_
+  std::vector<WitnessedLease> connected_;  // guarded by mutex_
+  bool has_new_nodes_ = false;             // guarded by mutex_
+  std::string cluster_id_;                 // guarded by mutex_
+  std::list<std::future<void>> tasks_;     // their destructors wait for them
 };
 
 ExitCode RunWitness(const CommandContext& context, const WitnessArgs& args) {
@@ -171,6 +228,7 @@ ExitCode RunWitness(const CommandContext& context, const WitnessArgs& args) {
     for (const WitnessedLease& node : socket.Poll(milliseconds(200))) {
       reporter->Report(node);
     }
+    reporter->SetConnected(socket.Connected());
   }
   return ExitCode::kOk;
 }

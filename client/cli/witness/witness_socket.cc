@@ -138,6 +138,16 @@ std::vector<WitnessedLease> WitnessSocket::Poll(std::chrono::milliseconds timeou
   return ended;
 }
 
+std::vector<WitnessedLease> WitnessSocket::Connected() const {
+  std::vector<WitnessedLease> leases;
+  for (const auto& [fd, peer] : peers_) {
+    if (peer.lease.has_value()) {
+      leases.push_back(*peer.lease);
+    }
+  }
+  return leases;
+}
+
 void WitnessSocket::Accept() {
   const int fd = ::accept4(listener_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
   if (fd >= 0) {

@@ -46,6 +46,8 @@ class WitnessSocket {
   std::string Listen(const std::string& path, mode_t mode);
   // Waits for one round of events. Returns the last lease of each connection that has closed.
   std::vector<WitnessedLease> Poll(std::chrono::milliseconds timeout);
+  // Returns the last lease of each open connection.
+  std::vector<WitnessedLease> Connected() const;
 
  private:
   struct Peer {

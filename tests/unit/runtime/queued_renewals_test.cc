@@ -37,7 +37,7 @@ TEST_F(QueuedRenewalsTest, ANewerCallOfTheSameNodeAndPrincipalTakesTheQueuedOnes
   EXPECT_TRUE(Add(Renewal(3, 7, "User:b")));
   EXPECT_FALSE(Add(Renewal(4, 7, "User:a")));
   EXPECT_EQ(refusals, (std::map<int64_t, ErrorReason>{{1, ErrorReason::LIMIT_EXCEEDED}}));
-  const QueuedRenewals::Call newest = queue.Take({0, 7, "User:a"});
+  const QueuedRenewals::Call newest = queue.Take({0, 7, "User:a", false});
   EXPECT_EQ(std::get<v1::ClaimPartitionsRequest>(newest.command).highest_token(), 4);
   EXPECT_TRUE(Add(Renewal(5, 7, "User:a"))) << "a call that has begun is not replaced";
 }
