@@ -495,8 +495,10 @@ type NodeProgress struct {
 	IsStopping       bool            `protobuf:"varint,7,opt,name=is_stopping,json=isStopping,proto3" json:"is_stopping,omitempty"`
 	AcceptsStandbys  bool            `protobuf:"varint,8,opt,name=accepts_standbys,json=acceptsStandbys,proto3" json:"accepts_standbys,omitempty"`   // it prepares the partitions in ClaimPartitionsResponse.standby
 	PreparedStandbys []*PartitionSet `protobuf:"bytes,9,rep,name=prepared_standbys,json=preparedStandbys,proto3" json:"prepared_standbys,omitempty"` // they are not listed in `ready`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// True if the node stops because it has failed, which counts as a crash. Ignored without `is_stopping`.
+	HasFailed     bool `protobuf:"varint,10,opt,name=has_failed,json=hasFailed,proto3" json:"has_failed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *NodeProgress) Reset() {
@@ -592,6 +594,13 @@ func (x *NodeProgress) GetPreparedStandbys() []*PartitionSet {
 	return nil
 }
 
+func (x *NodeProgress) GetHasFailed() bool {
+	if x != nil {
+		return x.HasFailed
+	}
+	return false
+}
+
 // The work that a node has done for its claims. One unit is about one request. The totals only grow,
 // so lost and repeated calls do no harm.
 type LoadReport struct {
@@ -670,7 +679,7 @@ type ClaimPartitionsRequest struct {
 	HighestToken int64   `protobuf:"varint,7,opt,name=highest_token,json=highestToken,proto3" json:"highest_token,omitempty"` // that this process has received, or 0
 	// Released claims whose partitions the broker failed to open. Other brokers are tried first.
 	DeclinedTokens []int64       `protobuf:"varint,8,rep,packed,name=declined_tokens,json=declinedTokens,proto3" json:"declined_tokens,omitempty"`
-	Options        *WriteOptions `protobuf:"bytes,9,opt,name=options,proto3" json:"options,omitempty"` // must be empty
+	Options        *WriteOptions `protobuf:"bytes,9,opt,name=options,proto3" json:"options,omitempty"` // must be empty, except for a witness's check
 	// If it is absent, every claim counts as open, and the broker as ready for every move.
 	Progress *NodeProgress `protobuf:"bytes,10,opt,name=progress,proto3" json:"progress,omitempty"`
 	// The node's size relative to the other nodes of its topics, from 0.001 to 1,000,000. It is never a
@@ -681,6 +690,8 @@ type ClaimPartitionsRequest struct {
 	// Reports that the process has exited, which ends its lease at once. Only a witness on the node's
 	// machine can know this. Send no topics, no held tokens, and the highest possible `highest_token`.
 	// The call has no effect if the node took over a partition from a crashed one less than a lease ago.
+	// With `options.validate_only`, it only checks that the caller may end the lease, and the active
+	// controller notes that the node has a witness.
 	HasExited     bool `protobuf:"varint,13,opt,name=has_exited,json=hasExited,proto3" json:"has_exited,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2252,7 +2263,7 @@ const file_kvorum_v1_broker_proto_rawDesc = "" +
 	"\fPartitionSet\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12'\n" +
 	"\x0fpartition_count\x18\x02 \x01(\x05R\x0epartitionCount\x12+\n" +
-	"\x11partition_indexes\x18\x03 \x03(\x05R\x10partitionIndexes\"\x98\x03\n" +
+	"\x11partition_indexes\x18\x03 \x03(\x05R\x10partitionIndexes\"\xb7\x03\n" +
 	"\fNodeProgress\x12%\n" +
 	"\x0eopening_tokens\x18\x01 \x03(\x03R\ropeningTokens\x12%\n" +
 	"\x0eclosing_tokens\x18\x02 \x03(\x03R\rclosingTokens\x12%\n" +
@@ -2264,7 +2275,10 @@ const file_kvorum_v1_broker_proto_rawDesc = "" +
 	"\vis_stopping\x18\a \x01(\bR\n" +
 	"isStopping\x12)\n" +
 	"\x10accepts_standbys\x18\b \x01(\bR\x0facceptsStandbys\x12D\n" +
-	"\x11prepared_standbys\x18\t \x03(\v2\x17.kvorum.v1.PartitionSetR\x10preparedStandbys\"W\n" +
+	"\x11prepared_standbys\x18\t \x03(\v2\x17.kvorum.v1.PartitionSetR\x10preparedStandbys\x12\x1d\n" +
+	"\n" +
+	"has_failed\x18\n" +
+	" \x01(\bR\thasFailed\"W\n" +
 	"\n" +
 	"LoadReport\x12\x19\n" +
 	"\bclock_ms\x18\x01 \x01(\x03R\aclockMs\x12\x16\n" +

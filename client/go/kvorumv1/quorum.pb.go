@@ -2232,16 +2232,17 @@ type DataPlaneStatus_Service struct {
 	UnservedCount      int32                               `protobuf:"varint,4,opt,name=unserved_count,json=unservedCount,proto3" json:"unserved_count,omitempty"`
 	Unassigned         *DataPlaneStatus_Service_Partitions `protobuf:"bytes,5,opt,name=unassigned,proto3" json:"unassigned,omitempty"` // without a node, and not parked
 	ParkedByController *DataPlaneStatus_Service_Partitions `protobuf:"bytes,6,opt,name=parked_by_controller,json=parkedByController,proto3" json:"parked_by_controller,omitempty"`
-	ParkedPartitions   *DataPlaneStatus_Service_Partitions `protobuf:"bytes,7,opt,name=parked_by_operator,json=parkedByOperator,proto3" json:"parked_by_operator,omitempty"`
+	ParkedByOperator   *DataPlaneStatus_Service_Partitions `protobuf:"bytes,7,opt,name=parked_by_operator,json=parkedByOperator,proto3" json:"parked_by_operator,omitempty"`
 	ProbationNodes     []string                            `protobuf:"bytes,8,rep,name=probation_nodes,json=probationNodes,proto3" json:"probation_nodes,omitempty"` // the names of the first 10
 	WildcardNodes      []string                            `protobuf:"bytes,9,rep,name=wildcard_nodes,json=wildcardNodes,proto3" json:"wildcard_nodes,omitempty"`    // the first 10 with an address such as 0.0.0.0, and that address
 	// These two count from the start of the current leadership.
-	CrashCount     int64                               `protobuf:"varint,10,opt,name=crash_count,json=crashCount,proto3" json:"crash_count,omitempty"`
-	Moves          []*DataPlaneStatus_Service_Moves    `protobuf:"bytes,11,rep,name=moves,proto3" json:"moves,omitempty"`
-	Oversized      *DataPlaneStatus_Service_Partitions `protobuf:"bytes,12,opt,name=oversized,proto3" json:"oversized,omitempty"`                                 // each has more load than a whole node's share
-	WithoutStandby *DataPlaneStatus_Service_Partitions `protobuf:"bytes,13,opt,name=without_standby,json=withoutStandby,proto3" json:"without_standby,omitempty"` // they have lacked a prepared standby for five minutes
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	CrashCount       int64                               `protobuf:"varint,10,opt,name=crash_count,json=crashCount,proto3" json:"crash_count,omitempty"`
+	Moves            []*DataPlaneStatus_Service_Moves    `protobuf:"bytes,11,rep,name=moves,proto3" json:"moves,omitempty"`
+	Oversized        *DataPlaneStatus_Service_Partitions `protobuf:"bytes,12,opt,name=oversized,proto3" json:"oversized,omitempty"`                                          // each has more load than a whole node's share
+	WithoutStandby   *DataPlaneStatus_Service_Partitions `protobuf:"bytes,13,opt,name=without_standby,json=withoutStandby,proto3" json:"without_standby,omitempty"`          // they have lacked a prepared standby for five minutes
+	AwaitsMoveBudget bool                                `protobuf:"varint,14,opt,name=awaits_move_budget,json=awaitsMoveBudget,proto3" json:"awaits_move_budget,omitempty"` // the load is uneven, and levelling.moves.per.hour is used up
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *DataPlaneStatus_Service) Reset() {
@@ -2316,9 +2317,9 @@ func (x *DataPlaneStatus_Service) GetParkedByController() *DataPlaneStatus_Servi
 	return nil
 }
 
-func (x *DataPlaneStatus_Service) GetParkedPartitions() *DataPlaneStatus_Service_Partitions {
+func (x *DataPlaneStatus_Service) GetParkedByOperator() *DataPlaneStatus_Service_Partitions {
 	if x != nil {
-		return x.ParkedPartitions
+		return x.ParkedByOperator
 	}
 	return nil
 }
@@ -2363,6 +2364,13 @@ func (x *DataPlaneStatus_Service) GetWithoutStandby() *DataPlaneStatus_Service_P
 		return x.WithoutStandby
 	}
 	return nil
+}
+
+func (x *DataPlaneStatus_Service) GetAwaitsMoveBudget() bool {
+	if x != nil {
+		return x.AwaitsMoveBudget
+	}
+	return false
 }
 
 type DataPlaneStatus_Service_Partitions struct {
@@ -2553,7 +2561,7 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x05cause\x18\x01 \x01(\tR\x05cause\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x120\n" +
 	"\x14empty_data_directory\x18\x03 \x01(\bR\x12emptyDataDirectory\x12,\n" +
-	"\x12other_directory_id\x18\x04 \x01(\tR\x10otherDirectoryId\"\xc5\x17\n" +
+	"\x12other_directory_id\x18\x04 \x01(\tR\x10otherDirectoryId\"\xf3\x17\n" +
 	"\x0fDataPlaneStatus\x12!\n" +
 	"\fbroker_count\x18\x01 \x01(\x05R\vbrokerCount\x12.\n" +
 	"\x13active_broker_count\x18\x02 \x01(\x05R\x11activeBrokerCount\x12%\n" +
@@ -2605,7 +2613,7 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\tnode_name\x18\x03 \x01(\tR\bnodeName\x125\n" +
 	"\x05state\x18\x04 \x01(\x0e2\x1f.kvorum.v1.PartitionOwner.StateR\x05state\x12\x1f\n" +
 	"\vduration_ms\x18\x05 \x01(\x03R\n" +
-	"durationMs\x1a\xe4\x06\n" +
+	"durationMs\x1a\x92\a\n" +
 	"\aService\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12'\n" +
 	"\x0fpartition_count\x18\x02 \x01(\x05R\x0epartitionCount\x12\x1d\n" +
@@ -2624,7 +2632,8 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"crashCount\x12>\n" +
 	"\x05moves\x18\v \x03(\v2(.kvorum.v1.DataPlaneStatus.Service.MovesR\x05moves\x12K\n" +
 	"\toversized\x18\f \x01(\v2-.kvorum.v1.DataPlaneStatus.Service.PartitionsR\toversized\x12V\n" +
-	"\x0fwithout_standby\x18\r \x01(\v2-.kvorum.v1.DataPlaneStatus.Service.PartitionsR\x0ewithoutStandby\x1a<\n" +
+	"\x0fwithout_standby\x18\r \x01(\v2-.kvorum.v1.DataPlaneStatus.Service.PartitionsR\x0ewithoutStandby\x12,\n" +
+	"\x12awaits_move_budget\x18\x0e \x01(\bR\x10awaitsMoveBudget\x1a<\n" +
 	"\n" +
 	"Partitions\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x05R\x05count\x12\x18\n" +

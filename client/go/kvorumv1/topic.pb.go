@@ -2701,6 +2701,7 @@ type TopicPlacement_Node struct {
 	// Its part of the topic divided by its part of the capacity, so 1 is even. The parts are measured
 	// in load if `levels_by_load` is set, and otherwise in partitions.
 	Use           float64 `protobuf:"fixed64,8,opt,name=use,proto3" json:"use,omitempty"`
+	HasWitness    bool    `protobuf:"varint,9,opt,name=has_witness,json=hasWitness,proto3" json:"has_witness,omitempty"` // a witness has shown the active controller that it may end the lease
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2789,6 +2790,13 @@ func (x *TopicPlacement_Node) GetUse() float64 {
 		return x.Use
 	}
 	return 0
+}
+
+func (x *TopicPlacement_Node) GetHasWitness() bool {
+	if x != nil {
+		return x.HasWitness
+	}
+	return false
 }
 
 type TopicPlacement_HotPartition struct {
@@ -3423,7 +3431,7 @@ const file_kvorum_v1_topic_proto_rawDesc = "" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12)\n" +
 	"\x05topic\x18\x02 \x01(\v2\x13.kvorum.v1.TopicRefR\x05topic\x120\n" +
 	"\aoptions\x18\x03 \x01(\v2\x16.kvorum.v1.ReadOptionsR\aoptions\x12*\n" +
-	"\x04page\x18\x04 \x01(\v2\x16.kvorum.v1.PageRequestR\x04page\"\x85\x06\n" +
+	"\x04page\x18\x04 \x01(\v2\x16.kvorum.v1.PageRequestR\x04page\"\xa6\x06\n" +
 	"\x0eTopicPlacement\x12$\n" +
 	"\x0elevels_by_load\x18\x01 \x01(\bR\flevelsByLoad\x12!\n" +
 	"\fhas_standbys\x18\x02 \x01(\bR\vhasStandbys\x12\x1d\n" +
@@ -3431,7 +3439,7 @@ const file_kvorum_v1_topic_proto_rawDesc = "" +
 	"node_count\x18\x03 \x01(\x05R\tnodeCount\x124\n" +
 	"\x05nodes\x18\x04 \x03(\v2\x1e.kvorum.v1.TopicPlacement.NodeR\x05nodes\x12@\n" +
 	"\ahottest\x18\x05 \x03(\v2&.kvorum.v1.TopicPlacement.HotPartitionR\ahottest\x124\n" +
-	"\x05moves\x18\x06 \x03(\v2\x1e.kvorum.v1.TopicPlacement.MoveR\x05moves\x1a\xdb\x01\n" +
+	"\x05moves\x18\x06 \x03(\v2\x1e.kvorum.v1.TopicPlacement.MoveR\x05moves\x1a\xfc\x01\n" +
 	"\x04Node\x12\x1b\n" +
 	"\tbroker_id\x18\x01 \x01(\x05R\bbrokerId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -3440,7 +3448,9 @@ const file_kvorum_v1_topic_proto_rawDesc = "" +
 	"\x0fpartition_count\x18\x05 \x01(\x05R\x0epartitionCount\x12#\n" +
 	"\rstandby_count\x18\x06 \x01(\x05R\fstandbyCount\x12\x12\n" +
 	"\x04load\x18\a \x01(\x01R\x04load\x12\x10\n" +
-	"\x03use\x18\b \x01(\x01R\x03use\x1ah\n" +
+	"\x03use\x18\b \x01(\x01R\x03use\x12\x1f\n" +
+	"\vhas_witness\x18\t \x01(\bR\n" +
+	"hasWitness\x1ah\n" +
 	"\fHotPartition\x12'\n" +
 	"\x0fpartition_index\x18\x01 \x01(\x05R\x0epartitionIndex\x12\x12\n" +
 	"\x04load\x18\x02 \x01(\x01R\x04load\x12\x1b\n" +
