@@ -86,6 +86,13 @@ void AddPlacementProblems(const ServiceStatus& service, v1::HealthReport& report
                "keys. Otherwise run a node with a higher capacity.",
                report);
   }
+  if (service.awaits_move_budget()) {
+    AddProblem(
+        Kind::kLevellingWaits, Severity::kWarning,
+        fmt::format("The load of topic {} is uneven, and levelling waits for its budget of moves.",
+                    service.topic()),
+        "Wait, or raise the topic's config levelling.moves.per.hour.", report);
+  }
   if (service.has_without_standby()) {
     AddProblem(Kind::kPartitionsWithoutStandby, Severity::kWarning,
                PartitionsAre(service, service.without_standby()) +

@@ -86,6 +86,14 @@ TEST(HealthTest, NamesOversizedPartitionsAndMissingStandbys) {
   EXPECT_THAT(report.problems(1).text(), HasSubstr("Partitions 3 and 11 more of topic carts are"));
 }
 
+TEST(HealthTest, NamesTheWaitForTheBudgetOfMoves) {
+  View view = HealthyView();
+  view.mutable_data_plane()->add_services()->set_awaits_move_budget(true);
+  const v1::HealthReport report = Assess(view);
+  ASSERT_EQ(report.problems_size(), 1);
+  EXPECT_EQ(report.problems(0).kind(), "levelling_waits");
+}
+
 TEST(HealthTest, ADownVoterIsCriticalOnlyWithoutFaultTolerance) {
   View view = HealthyView(5);
   Expire(view, 4);
