@@ -35,16 +35,33 @@ class Placement {
 
 void Placement::KeepPartitions(std::vector<int32_t>& orphans, std::vector<int32_t>& suspects) {
   const bool has_standbys = plan_.hints.reports.standbys().HasAny(plan_.topic.id);
+  const auto keep_or_list = [&](int32_t index, const Partition& partition) {
+    if (!KeepInPlace(index, partition)) {
+      (plan_.IsSuspect(index) ? suspects : orphans).push_back(index);
+    }
+  };
+  std::vector<std::pair<int32_t, Share*>> heirs;
   for (const auto& [index, partition] : plan_.topic.partitions) {
     if (Share* counted = plan_.FindShare(partition.replicas.back(), plan_.tenures[index].holder)) {
       --counted->count_elsewhere;
     }
     if (plan_.parked.contains(index)) {
-      plan_.causes[index] = MoveCause::kOperator;
+      if (plan_.IsCulprit(index)) {
+        plan_.result.held_back[index] = v1::PartitionOwner::STATE_PARKED;
+      } else {
+        plan_.causes[index] = MoveCause::kOperator;
+      }
     } else if (Share* heir = has_standbys ? FindHeir(index, partition) : nullptr) {
+      heirs.emplace_back(index, heir);
+    } else {
+      keep_or_list(index, partition);
+    }
+  }
+  for (const auto& [index, heir] : heirs) {
+    if (heir->has_room()) {
       plan_.Add(index, *heir, std::nullopt);
-    } else if (!KeepInPlace(index, partition)) {
-      (plan_.IsSuspect(index) ? suspects : orphans).push_back(index);
+    } else {
+      keep_or_list(index, plan_.topic.partitions.Find(index).value());
     }
   }
 }
@@ -85,10 +102,11 @@ bool Placement::KeepInPlace(int32_t index, const Partition& partition) {
       plan_.cancellable[{planned->id, holder->id}].push_back(index);
     }
   } else if (may_stay && (holder->takes || !is_blocked || !claimant->is_active())) {
-    plan_.Add(index, *holder, is_opening ? MoveCost::kOpening : MoveCost::kOpen);
+    const int crashes = plan_.CrashCount(index);
+    const MoveCost cost = is_opening ? MoveCost::kOpening : MoveCost::kOpen;
+    plan_.Add(index, *holder, crashes > 0 && !is_opening ? MoveCost::kBlamed : cost);
     if (plan_.hints.failures != nullptr && state == v1::PartitionOwner::STATE_OPEN &&
-        !plan_.IsBroken(index)) {
-      const int crashes = plan_.hints.failures->CrashCount({plan_.topic.id, index});
+        !plan_.IsBroken(index) && !plan_.IsSuspect(index)) {
       holder->offers.emplace_back(crashes + (plan_.IsChosenFor(index, holder->id) ? 1 : 0), -index);
     }
   } else {
@@ -104,7 +122,10 @@ bool Placement::MayReceive(const Share& target, int32_t index, const Share* stay
     return false;
   }
   return target.takes ||
-         (target.is_reserve && (!staying_owner || plan_.IsChosenFor(index, target.id)));
+         (target.is_reserve &&
+          (!staying_owner ||
+           (staying_owner->takes && staying_owner->claim_count > staying_owner->limit) ||
+           plan_.IsChosenFor(index, target.id)));
 }
 
 // Returns the standby if it is to own the partition, because no running node has the claim and no
@@ -129,28 +150,23 @@ Share* Placement::FindHeir(int32_t index, const Partition& partition) {
 }
 
 void Placement::PlaceOrphan(int32_t index) {
-  const auto smallest = [index](const Shares& shares, bool admits_failing) -> Share* {
-    const auto found = std::ranges::find_if(shares, [&](const Share* share) {
-      return !share->HasDeclined(index) && (admits_failing || !share->is_failing());
-    });
-    return found == shares.end() ? nullptr : *found;
-  };
-  const Share* first = smallest(plan_.takers, /*admits_failing=*/true);
-  if (first == nullptr) {
+  const auto is_willing = [index](const Share* share) { return !share->HasDeclined(index); };
+  if (std::ranges::none_of(plan_.takers, is_willing)) {
     plan_.LeaveWithClaimant(index);
     return;
   }
-  const bool are_full = static_cast<double>(first->weight) * plan_.total_capacity >=
-                        2.0 * kMeanWeight * plan_.topic.partition_count() * first->capacity;
   for (const bool admits_failing : {false, true}) {
-    Share* chosen = smallest(plan_.takers, admits_failing);
-    Share* reserve = are_full ? smallest(plan_.reserves, admits_failing) : nullptr;
-    if (reserve != nullptr && (chosen == nullptr || SmallerShare()(reserve, chosen))) {
-      chosen = reserve;
-    }
-    if (chosen != nullptr) {
-      plan_.Add(index, *chosen, MoveCost::kUnassigned);
-      return;
+    for (const bool admits_full : {false, true}) {
+      for (const Shares* shares : {&plan_.takers, &plan_.reserves}) {
+        const auto smallest = std::ranges::find_if(*shares, [&](const Share* share) {
+          return is_willing(share) && (admits_failing || !share->is_failing()) &&
+                 (admits_full ? share->takes : share->has_room());
+        });
+        if (smallest != shares->end()) {
+          plan_.Add(index, **smallest, MoveCost::kUnassigned);
+          return;
+        }
+      }
     }
   }
 }

@@ -20,7 +20,8 @@ using DeclinedPartitions = std::map<BrokerId, std::set<int32_t>>;
 
 // The inputs of levelling by load.
 struct LoadHints {
-  std::vector<double> rates;  // by partition, per second
+  std::vector<double> rates;      // by partition, per second
+  std::vector<double> variances;  // of the short-term rates around those
   MoveBudget budget;
   double confidence = 1;  // in the rates; below 1 while they rest on few reports
 };
@@ -46,6 +47,7 @@ struct Assignment {
   TimePoint valid_until = kNever;    // when a probation, a parking or the wait for nodes ends
   bool awaits_openings = false;      // a node gets its first partition once another has two open
   std::optional<MoveBudget> budget;  // what remains of the one in the hints
+  bool awaits_budget = false;        // that was too small for the moves that would pay
   std::vector<int32_t> oversized;    // the partitions that weigh more than a node's share
   std::vector<std::pair<int32_t, std::optional<BrokerEpoch>>> standby_changes;
 };

@@ -13,7 +13,6 @@ namespace kvorum::shards {
 namespace {
 
 constexpr size_t kMaxRememberedCrashes = 10'000;
-constexpr size_t kMaxBlamesPerPartition = 64;
 
 std::string IdentityOfNode(const Broker* broker, const v1::LeaseRecord& lease) {
   if (broker == nullptr || !broker->is_ephemeral || broker->endpoints.empty()) {
@@ -69,7 +68,7 @@ std::optional<BrokerEpoch> FailureRules::Register(TimePoint now, const MetadataI
   if (const auto newest = newest_.find(node.identity);
       newest != newest_.end() && !nodes_.at(newest->second).is_excused) {
     replaced = newest->second;
-    AddCrash(now, *replaced, nodes_.at(*replaced));
+    AddCrash(now, image, *replaced, nodes_.at(*replaced));
     nodes_.at(*replaced).is_replaced = true;
   }
   newest_[node.identity] = epoch;
@@ -88,21 +87,27 @@ void FailureRules::NoteCrash(TimePoint now, const MetadataImage& image, BrokerEp
                              bool is_witnessed) {
   ForgetOldCrashes(now);
   if (const NodeHistory& node = nodes_.at(lease); !node.is_replaced && !node.is_excused) {
-    AddCrash(now, lease, node);
+    AddCrash(now, image, lease, node);
   }
   for (Crash& crash : crashes_) {
     crash.is_witnessed |= is_witnessed && crash.lease == lease;
   }
-  for (const Claim* claim : image.claims().OfLease(lease)) {
-    if (image.topics().Find(claim->topic_id) != nullptr) {
-      orphaned_.insert({claim->topic_id, claim->partition});
-    }
-  }
 }
 
-bool FailureRules::MustAwaitExpiry(TimePoint now, BrokerEpoch lease) const {
+void FailureRules::NoteFailure(TimePoint now, const MetadataImage& image, BrokerEpoch lease,
+                               const std::vector<PartitionKey>& declined) {
+  nodes_.at(lease).pending.insert(declined.begin(), declined.end());
+  NoteCrash(now, image, lease, /*is_witnessed=*/true);
+  Excuse(lease);
+}
+
+bool FailureRules::MustAwaitExpiry(BrokerEpoch lease) const {
   const NodeHistory& node = nodes_.at(lease);
-  return now - node.lease < node.last_inheritance;
+  return std::ranges::any_of(node.pending,
+                             [this](const auto& key) { return suspects_.IsUntried(key); }) ||
+         std::ranges::any_of(node.opened, [this](const auto& open) {
+           return suspects_.IsUntried(open.first, open.second);
+         });
 }
 
 void FailureRules::Remove(BrokerEpoch lease) {
@@ -119,13 +124,9 @@ const NodeHistory* FailureRules::Find(BrokerEpoch lease) const {
 }
 
 void FailureRules::ForgetTopic(const Uuid& topic_id) {
-  const auto blames = KeysOfTopic(blames_, topic_id);
-  blames_.erase(blames.first, blames.second);
-  for (std::set<PartitionKey>* partitions : {&broken_, &orphaned_}) {
-    const auto [first, end] = KeysOfTopic(*partitions, topic_id);
-    partitions->erase(first, end);
-  }
-  suspect_counts_.erase(topic_id);
+  suspects_.ForgetTopic(topic_id);
+  const auto broken = KeysOfTopic(broken_, topic_id);
+  broken_.erase(broken.first, broken.second);
   for (auto& [epoch, node] : nodes_) {
     const auto pending = KeysOfTopic(node.pending, topic_id);
     node.pending.erase(pending.first, pending.second);
@@ -136,7 +137,8 @@ void FailureRules::ForgetTopic(const Uuid& topic_id) {
 
 // --- renewals ---
 
-FailureRules::Changes FailureRules::NoteRenewal(TimePoint now, BrokerEpoch lease, Renewal renewal) {
+FailureRules::Changes FailureRules::NoteRenewal(TimePoint now, const MetadataImage& image,
+                                                BrokerEpoch lease, Renewal renewal) {
   ForgetOldCrashes(now);
   NodeHistory& node = nodes_.at(lease);
   const bool was_failing = node.is_failing();
@@ -144,21 +146,24 @@ FailureRules::Changes FailureRules::NoteRenewal(TimePoint now, BrokerEpoch lease
   Changes changes;
   node.last_renewal = now;
   node.pending = std::move(renewal.pending);
-  if (std::ranges::any_of(node.pending, [&](const auto& key) { return orphaned_.contains(key); })) {
-    node.last_inheritance = now;
-  }
   node.pending.insert(renewal.pending_standbys.begin(), renewal.pending_standbys.end());
   UpdateOpened(now, renewal.open, node, changes);
-  for (const PartitionKey& partition : renewal.declined) {
-    node.has_failed = true;
+  if (!renewal.declined.empty()) {
+    ++node.failed_attempts;
     node.is_proven = false;
-    if (!node.opened.empty()) {
+  }
+  for (const PartitionKey& partition : renewal.declined) {
+    // A failed standby or move says nothing about a partition that its owner still serves.
+    const Topic& topic = *image.topics().Find(partition.topic_id);
+    const Claim* claim = image.claims().Find(*topic.name, partition.index);
+    const NodeHistory* owner = claim == nullptr ? nullptr : Find(claim->lease);
+    if (!node.opened.empty() && (owner == nullptr || !owner->opened.contains(partition))) {
       broken_.insert(partition);
     }
   }
   node.is_proven |= !node.opened.empty();
   changes.affects_plan |= node.is_failing() != was_failing || (node.opened.empty() && !had_nothing);
-  changes.affects_plan |= ConfirmService(now, node);
+  changes.affects_plan |= suspects_.NoteService(now, node.opened, node.lease);
   changes.affects_plan |= EndStrangersProbation(now, node);
   return changes;
 }
@@ -179,42 +184,13 @@ void FailureRules::UpdateOpened(TimePoint now, const std::vector<PartitionKey>& 
       continue;
     }
     node.opened.emplace_hint(known, partition, now);
-    node.has_failed = false;
+    node.failed_attempts = 0;
     changes.opened.push_back(partition);
     changes.affects_plan |= broken_.erase(partition) > 0;
-    if (orphaned_.erase(partition) > 0) {
-      node.last_inheritance = now;
-    }
   }
   while (known != node.opened.end()) {
     close_known();
   }
-}
-
-bool FailureRules::ConfirmService(TimePoint now, NodeHistory& node) {
-  if (node.has_served && blames_.empty()) {
-    return false;
-  }
-  bool affects_plan = false;
-  for (const auto& [partition, opened] : node.opened) {
-    if (now < opened + node.lease) {
-      continue;
-    }
-    if (!std::exchange(node.has_served, true)) {
-      affects_plan |= !blames_.empty();  // it can try suspects now
-    }
-    const auto blames = blames_.find(partition);
-    if (blames == blames_.end()) {
-      continue;
-    }
-    // An owner from before the crash has not shown that the partition can be loaded.
-    if (const Blame& last = blames->second.back();
-        opened > last.last_renewal || now >= last.time + kMemory) {
-      affects_plan |= IsSuspect(partition);
-      blames_.erase(blames);
-    }
-  }
-  return affects_plan;
 }
 
 bool FailureRules::EndStrangersProbation(TimePoint now, NodeHistory& node) {
@@ -231,16 +207,15 @@ bool FailureRules::EndStrangersProbation(TimePoint now, NodeHistory& node) {
 
 // --- crashes ---
 
-void FailureRules::AddCrash(TimePoint now, BrokerEpoch lease, const NodeHistory& node) {
-  std::set<PartitionKey> fresh = node.pending;
+void FailureRules::AddCrash(TimePoint now, const MetadataImage& image, BrokerEpoch lease,
+                            const NodeHistory& node) {
+  std::set<PartitionKey> held = node.pending;
   for (const auto& [partition, opened] : node.opened) {
-    if (opened > node.last_renewal - node.lease) {
-      fresh.insert(partition);
-    }
+    held.insert(partition);
   }
-  std::set<PartitionKey> tried;
-  std::ranges::copy_if(fresh, std::inserter(tried, tried.end()),
-                       [&](const PartitionKey& partition) { return IsOnTrial(partition, node); });
+  const bool was_trial = std::ranges::any_of(held, [this](const PartitionKey& key) {
+    return suspects_.IsSuspect(key) || suspects_.CrashCount(key) > 2;
+  });
   const bool has_returned = std::ranges::any_of(crashes_, [&node](const Crash& crash) {
     return crash.has_returned && crash.identity == node.identity;
   });
@@ -251,46 +226,10 @@ void FailureRules::AddCrash(TimePoint now, BrokerEpoch lease, const NodeHistory&
                       .service = node.service,
                       .time = now,
                       .life = std::max(node.last_renewal - node.since, node.lease),
-                      .was_trial = !tried.empty(),
+                      .was_trial = was_trial,
                       .has_returned = has_returned,
-                      .blamed = {fresh.begin(), fresh.end()}});
+                      .blamed = suspects_.NoteCrash(now, image, held, node.pending)});
   probations_.reset();
-  std::set<Uuid> topics;
-  for (const PartitionKey& partition : fresh) {
-    std::vector<Blame>& blames = blames_[partition];
-    if (blames.size() == kMaxBlamesPerPartition) {
-      blames.erase(blames.begin());
-    }
-    blames.push_back({lease, now, node.last_renewal,
-                      node.has_served && tried.contains(partition) ? tried.size() : 0});
-    topics.insert(partition.topic_id);
-  }
-  for (const Uuid& topic_id : topics) {
-    const auto [first, end] = KeysOfTopic(blames_, topic_id);
-    suspect_counts_[topic_id] = static_cast<size_t>(
-        std::count_if(first, end, [](const auto& entry) { return entry.second.size() >= 2; }));
-  }
-  if (fresh.empty() && !blames_.empty() && AreMostOnProbation(now, node)) {
-    // The release is at fault, and not the partitions.
-    for (const Crash& crash : crashes_) {
-      if (crash.service == node.service) {
-        std::ranges::for_each(crash.blamed, [this](const PartitionKey& key) { Clear(key); });
-      }
-    }
-  }
-}
-
-bool FailureRules::AreMostOnProbation(TimePoint now, const NodeHistory& crashed) const {
-  int total = 1;
-  int on_probation = 1;
-  for (const auto& [epoch, node] : nodes_) {
-    if (&node != &crashed && node.service == crashed.service && !node.is_replaced &&
-        now < node.late_at()) {
-      ++total;
-      on_probation += now < ProbationEnd(node) ? 1 : 0;
-    }
-  }
-  return 2 * on_probation > total;
 }
 
 bool FailureRules::Withdraw(BrokerId id, BrokerEpoch lease, std::string_view principal) {
@@ -305,14 +244,7 @@ bool FailureRules::Withdraw(BrokerId id, BrokerEpoch lease, std::string_view pri
   if (crash == crashes_.end() || crash->is_witnessed || !is_same(*crash)) {
     return was_replaced;
   }
-  for (const PartitionKey& partition : crash->blamed) {
-    if (const auto blames = blames_.find(partition); blames != blames_.end()) {
-      std::erase_if(blames->second, [lease](const Blame& blame) { return blame.lease == lease; });
-      if (blames->second.empty()) {
-        blames_.erase(blames);
-      }
-    }
-  }
+  suspects_.Withdraw(crash->blamed);
   crashes_.erase(crash);
   probations_.reset();
   return true;
@@ -354,53 +286,6 @@ TimePoint FailureRules::ProbationEnd(const NodeHistory& node) const {
   }
   const auto shared = all.of_strangers.find(node.service);
   return node.since + (shared == all.of_strangers.end() ? Duration() : shared->second.length);
-}
-
-// --- suspects ---
-
-int FailureRules::CrashCount(const PartitionKey& partition) const {
-  const auto blames = blames_.find(partition);
-  return blames == blames_.end() ? 0 : static_cast<int>(blames->second.size());
-}
-
-std::vector<PartitionKey> FailureRules::Suspects() const {
-  std::vector<PartitionKey> suspects;
-  for (const auto& [partition, blames] : blames_) {
-    if (blames.size() >= 2) {
-      suspects.push_back(partition);
-    }
-  }
-  return suspects;
-}
-
-bool FailureRules::IsOnTrial(const PartitionKey& partition, const NodeHistory& node) const {
-  if (!IsSuspect(partition)) {
-    return false;
-  }
-  const auto opened = node.opened.find(partition);
-  return opened == node.opened.end() || (opened->second > blames_.at(partition).back().time &&
-                                         node.last_renewal < opened->second + node.lease);
-}
-
-size_t FailureRules::TrialSize(const PartitionKey& suspect) const {
-  size_t group = suspect_counts_.at(suspect.topic_id);
-  for (const Blame& blame : blames_.at(suspect)) {
-    group = blame.trial_size > 0 ? std::min(group, blame.trial_size) : group;
-  }
-  return std::max<size_t>((group + 3) / 4, 1);
-}
-
-TimePoint FailureRules::ParkingEnd(const PartitionKey& partition) const {
-  TimePoint end = TimePoint::min();
-  if (const auto blames = blames_.find(partition); blames != blames_.end()) {
-    Duration length = kFirstParking;
-    for (const Blame& blame : blames->second) {
-      if (blame.trial_size == 1) {
-        end = blame.time + std::exchange(length, std::min(2 * length, kLongestParking));
-      }
-    }
-  }
-  return end;
 }
 
 }  // namespace kvorum::shards

@@ -10,6 +10,7 @@
 
 #include "server/base/time.h"
 #include "server/metadata/metadata_image.h"
+#include "server/shards/suspects.h"
 
 namespace kvorum::shards {
 
@@ -23,18 +24,16 @@ struct NodeHistory {
   Duration lease{};
   TimePoint since{};
   TimePoint last_renewal{};
-  std::map<PartitionKey, TimePoint> opened;       // the partitions that it serves, and since when
-  std::set<PartitionKey> pending;                 // those that it is preparing or opening
-  TimePoint last_inheritance = TimePoint::min();  // when it got a partition of a crashed node
-  bool is_adopted = false;                        // its lease is older than this leadership
+  std::map<PartitionKey, TimePoint> opened;  // the partitions that it serves, and since when
+  std::set<PartitionKey> pending;            // those that it is preparing or opening
+  int failed_attempts = 0;                   // since it last opened a partition
+  bool is_adopted = false;                   // its lease is older than this leadership
   bool is_replaced = false;  // its identity has registered again, so it has probably crashed
-  bool is_excused = false;   // the lease will expire although the process runs
+  bool is_excused = false;   // the end of its lease will not count as a crash
   bool is_stranger = false;  // it is on probation for the crashes of other identities
-  bool has_served = false;   // for one lease
-  bool has_failed = false;   // its last attempt to open a partition
   bool is_proven = false;    // see ClaimPartitionsResponse
 
-  bool is_failing() const { return has_failed && opened.empty(); }
+  bool is_failing() const { return failed_attempts > 0 && opened.empty(); }
   TimePoint late_at() const { return last_renewal + lease / 2; }
 };
 
@@ -45,8 +44,6 @@ class FailureRules {
  public:
   static constexpr Duration kMemory = std::chrono::minutes(10);
   static constexpr Duration kLongestProbation = std::chrono::minutes(5);
-  static constexpr Duration kFirstParking = std::chrono::minutes(2);
-  static constexpr Duration kLongestParking = std::chrono::minutes(10);
 
   // The facts of one accepted renewal.
   struct Renewal {
@@ -67,18 +64,21 @@ class FailureRules {
   // Adds a new lease. Returns the earlier lease of the same identity, which counts as crashed.
   std::optional<BrokerEpoch> Register(TimePoint now, const MetadataImage& image,
                                       const v1::LeaseRecord& lease);
-  Changes NoteRenewal(TimePoint now, BrokerEpoch lease, Renewal renewal);
+  Changes NoteRenewal(TimePoint now, const MetadataImage& image, BrokerEpoch lease,
+                      Renewal renewal);
   void SetProven(BrokerEpoch lease) { nodes_.at(lease).is_proven = true; }
   // Counts a crash, unless the lease is excused or was already replaced. A witnessed crash cannot
   // be withdrawn.
   void NoteCrash(TimePoint now, const MetadataImage& image, BrokerEpoch lease, bool is_witnessed);
+  // Counts the crash of a node that stops because it has failed, and still hands its partitions
+  // over. `declined` are those that it has just failed to open.
+  void NoteFailure(TimePoint now, const MetadataImage& image, BrokerEpoch lease,
+                   const std::vector<PartitionKey>& declined);
   void Remove(BrokerEpoch lease);
   // Withdraws the crash of a process that is still running. Returns true if there was one.
   bool Withdraw(BrokerId id, BrokerEpoch lease, std::string_view principal);
   // Prevents the expiry of a lease from counting as a crash.
   void Excuse(BrokerEpoch lease) { nodes_.at(lease).is_excused = true; }
-  // Forgets the crashes that count against a partition.
-  void Clear(const PartitionKey& partition) { blames_.erase(partition); }
   void ForgetTopic(const Uuid& topic_id);
 
   // --- nodes ---
@@ -87,21 +87,13 @@ class FailureRules {
   TimePoint ProbationEnd(const NodeHistory& node) const;
   // Returns true if the node's lease must expire although its witness has reported a crash, because
   // a poisonous partition could otherwise end one node after another without a pause.
-  bool MustAwaitExpiry(TimePoint now, BrokerEpoch lease) const;
+  bool MustAwaitExpiry(BrokerEpoch lease) const;
 
   // --- partitions ---
-  int CrashCount(const PartitionKey& partition) const;
-  bool IsSuspect(const PartitionKey& partition) const { return CrashCount(partition) >= 2; }
-  // Returns all suspects, sorted.
-  std::vector<PartitionKey> Suspects() const;
-  // Returns true if a serving node has declined the partition since it was last opened.
+  Suspects& suspects() { return suspects_; }
+  const Suspects& suspects() const { return suspects_; }
+  // Returns true if no node serves the partition, and a node that serves others has declined it.
   bool IsBroken(const PartitionKey& partition) const { return broken_.contains(partition); }
-  // Returns true if `node`, which has or gets the partition, has not yet served it for a lease.
-  bool IsOnTrial(const PartitionKey& partition, const NodeHistory& node) const;
-  // Returns how many suspects a node may try at once, including this one.
-  size_t TrialSize(const PartitionKey& suspect) const;
-  // Returns the end of the partition's parking, which is in the past if it is not parked.
-  TimePoint ParkingEnd(const PartitionKey& partition) const;
 
  private:
   struct Crash {
@@ -117,13 +109,6 @@ class FailureRules {
     std::vector<PartitionKey> blamed;
     bool is_witnessed = false;
   };
-  // One crash that counts against a partition.
-  struct Blame {
-    BrokerEpoch lease;
-    TimePoint time{};
-    TimePoint last_renewal{};
-    size_t trial_size = 0;  // 0 unless a node that had served for a lease was trying the partition
-  };
   struct Probation {
     int crash_count = 0;  // outside trials
     Duration length{};
@@ -137,23 +122,20 @@ class FailureRules {
   };
 
   NodeHistory& AddNode(TimePoint now, const MetadataImage& image, const v1::LeaseRecord& lease);
-  void AddCrash(TimePoint now, BrokerEpoch lease, const NodeHistory& node);
+  void AddCrash(TimePoint now, const MetadataImage& image, BrokerEpoch lease,
+                const NodeHistory& node);
   void ForgetOldCrashes(TimePoint now);
-  bool AreMostOnProbation(TimePoint now, const NodeHistory& crashed) const;
   void UpdateOpened(TimePoint now, const std::vector<PartitionKey>& open, NodeHistory& node,
                     Changes& changes);
-  // These return true if they have changed something that the planner uses.
-  bool ConfirmService(TimePoint now, NodeHistory& node);
+  // Returns true if the probation has just ended.
   bool EndStrangersProbation(TimePoint now, NodeHistory& node);
   const Probations& probations() const;
 
   std::map<BrokerEpoch, NodeHistory> nodes_;
   std::map<std::string, BrokerEpoch> newest_;  // the last lease of each identity
   std::deque<Crash> crashes_;                  // oldest first
-  std::map<PartitionKey, std::vector<Blame>> blames_;
-  std::map<Uuid, size_t> suspect_counts_;  // of each topic, at its last crash
+  Suspects suspects_;
   std::set<PartitionKey> broken_;
-  std::set<PartitionKey> orphaned_;  // their owner has crashed, and no node has opened them since
   mutable std::optional<Probations> probations_;  // a cache
 };
 

@@ -13,29 +13,40 @@ namespace {
 
 constexpr double kUseTolerance = 0.10;  // a node within this distance of its share is left alone
 constexpr double kSufficientGain = 0.05;
+// A lower factor moves partitions for swings of a minute, and a higher one leaves real peaks.
+constexpr double kSwingFactor = 2.3;
+
+// Returns the standard deviation of a node's short-term use.
+double SwingOf(const Share& share) {
+  return std::sqrt(std::max(share.variance, 0.0)) / static_cast<double>(share.fair_weight);
+}
 
 }  // namespace
 
-// The added constants spread idle partitions, and level a quiet service by count.
+// A tenth of the mean is added to each rate, so that idle partitions spread too.
 void Levelling::FindWeights() {
   plan_.weights.assign(plan_.owners.size(), kMeanWeight);
   if (!plan_.hints.load.has_value()) {
     return;
   }
-  const std::vector<double>& rates = plan_.hints.load->rates;
+  const LoadHints& load = *plan_.hints.load;
   const double mean =
-      std::accumulate(rates.begin(), rates.end(), 0.0) / plan_.topic.partition_count();
-  const double base = mean / 10 + 1;
-  std::ranges::transform(rates, plan_.weights.begin(), [&](double rate) {
-    return std::llround(kMeanWeight * (rate + base) / (mean + base));
-  });
+      std::accumulate(load.rates.begin(), load.rates.end(), 0.0) / plan_.topic.partition_count();
+  if (!std::isnormal(mean)) {
+    return;
+  }
+  constexpr double kWeightOfMean = kMeanWeight / 1.1;
+  for (size_t index = 0; index < load.rates.size(); ++index) {
+    plan_.weights[index] = std::llround(kWeightOfMean * (load.rates[index] / mean + 0.1));
+    plan_.variances.push_back(
+        std::pow(kWeightOfMean * (std::sqrt(load.variances[index]) / mean), 2));
+  }
 }
 
 void Levelling::FindFairWeights(const std::vector<int32_t>& orphans) {
   std::vector<double> capacities;
   Weight total = 0;
   for (const auto& [id, share] : plan_.shares) {
-    plan_.total_capacity += share.takes || share.is_reserve ? share.capacity : 0;
     if (share.takes) {
       capacities.push_back(share.capacity);
       total += share.weight;
@@ -106,22 +117,39 @@ void Levelling::Level() {
     while (!plan_.hints.delays_levelling && LevelOnce()) {
     }
   }
+  if (!plan_.hints.delays_levelling) {
+    EnforceLimits();
+  }
+}
+
+// These moves need no budget, and can go to nodes on probation.
+void Levelling::EnforceLimits() {
+  for (auto& [id, from] : plan_.shares) {
+    while (from.takes && from.count > from.limit && !from.movable.empty()) {
+      Share* to = FindReceiver(plan_.takers);
+      to = to == nullptr ? FindReceiver(plan_.reserves) : to;
+      if (to == nullptr) {
+        return;
+      }
+      MoveToLevel(TakeCheapest(from, to->id), from, *to, std::nullopt);
+    }
+  }
 }
 
 // Returns the node with the most room, or null. A node that declines partitions takes none from a
 // working one, and later only one at a time.
-Share* Levelling::FindReceiver() const {
-  const auto smallest = std::ranges::find_if(plan_.takers, [](const Share* share) {
-    return share->declined == nullptr &&
+Share* Levelling::FindReceiver(const Shares& shares) {
+  const auto smallest = std::ranges::find_if(shares, [](const Share* share) {
+    return share->has_room() && share->declined == nullptr &&
            (!share->is_failing() || share->count + share->count_elsewhere == 0);
   });
-  return smallest == plan_.takers.end() ? nullptr : *smallest;
+  return smallest == shares.end() ? nullptr : *smallest;
 }
 
 // Moves one partition from the largest share to the smallest, if that evens out the topic, or else
 // the nodes' totals. REQUIRES: all weights are equal.
 bool Levelling::LevelOnce() {
-  Share* to = FindReceiver();
+  Share* to = FindReceiver(plan_.takers);
   if (to == nullptr) {
     return false;
   }
@@ -176,16 +204,23 @@ void Levelling::LevelByLoad() {
   }
   // Otherwise the noise in a new leader's estimates would move partitions after each failover.
   const double tolerance = kUseTolerance / plan_.hints.load->confidence;
-  for (Share* to = FindReceiver(); to != nullptr && !by_use.empty(); to = FindReceiver()) {
+  for (Share* to = FindReceiver(plan_.takers); to != nullptr && !by_use.empty();
+       to = FindReceiver(plan_.takers)) {
     Share& from = plan_.shares.at(by_use.extract(std::prev(by_use.end())).value().second);
     if (from.Use() <= 1 + tolerance && (from.Use() <= to->Use() || to->Use() >= 1 - tolerance)) {
       break;
+    }
+    // A difference that is within the usual swings of the two nodes does not pay for a move.
+    if (from.Use() <= 1 + std::max(tolerance, kSwingFactor * SwingOf(from)) &&
+        to->Use() >= 1 - std::max(tolerance, kSwingFactor * SwingOf(*to))) {
+      continue;
     }
     const std::optional<std::pair<MoveCost, int32_t>> move = FindBestMove(from, *to);
     if (!move.has_value()) {
       continue;
     }
     if (move->first != MoveCost::kUnassigned && !budget.Spend()) {
+      plan_.result.awaits_budget = true;
       return;
     }
     by_use.erase({to->Use(), to->id});

@@ -21,7 +21,8 @@ class Levelling {
 
  private:
   double LevelWithoutOversized(std::vector<int32_t> partitions, std::vector<double> capacities);
-  Share* FindReceiver() const;
+  static Share* FindReceiver(const Shares& shares);
+  void EnforceLimits();
   bool LevelOnce();
   void LevelByLoad();
   std::optional<std::pair<MoveCost, int32_t>> FindBestMove(const Share& from,

@@ -11,6 +11,7 @@
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/record_visit.h"
 #include "server/shards/failure_rules.h"
+#include "server/shards/parking_records.h"
 #include "server/shards/readiness.h"
 #include "server/shards/service_monitor.h"
 #include "server/shards/shard_manager.h"
@@ -96,7 +97,8 @@ bool ShardManager::NoteProgress(TimePoint now, const v1::LeaseRecord& lease,
   }
   FailureRules::Renewal renewal = FactsOfRenewal(image(), epoch, *reports_.Find(epoch), response);
   renewal.declined = std::exchange(declined_, {});
-  const FailureRules::Changes changes = failures_->NoteRenewal(now, epoch, std::move(renewal));
+  const FailureRules::Changes changes =
+      failures_->NoteRenewal(now, image(), epoch, std::move(renewal));
   for (const PartitionKey& partition : changes.closed) {
     monitor_->NoteClosed(now, partition);
   }
@@ -136,8 +138,8 @@ void ShardManager::NoteRefusal(const v1::ClaimPartitionsRequest& request, const 
   }
 }
 
-void ShardManager::NoteReleases(const v1::AlterConfigsRequest& request,
-                                const v1::AlterConfigsResponse& response) {
+void ShardManager::NoteParkingByOperator(const v1::AlterConfigsRequest& request,
+                                         const v1::AlterConfigsResponse& response) {
   for (int i = 0; i < std::min(request.resources_size(), response.results_size()); ++i) {
     const v1::ConfigResource& resource = request.resources(i).resource();
     const Topic* topic = image().topics().Find(resource.name());
@@ -146,15 +148,60 @@ void ShardManager::NoteReleases(const v1::AlterConfigsRequest& request,
       continue;
     }
     for (const auto& operation : request.resources(i).operations()) {
-      if (operation.name() == kParkedPartitions &&
-          operation.operation() == v1::CONFIG_OPERATION_SUBTRACT) {
-        for (const int32_t index : ParsePartitionIndexes(operation.value())) {
-          failures_->Clear({topic->id, index});
+      const bool parks = operation.operation() == v1::CONFIG_OPERATION_APPEND;
+      if (operation.name() != kParkedPartitions ||
+          (!parks && operation.operation() != v1::CONFIG_OPERATION_SUBTRACT)) {
+        continue;
+      }
+      for (const int32_t index : ParsePartitionIndexes(operation.value())) {
+        failures_->suspects().Forget({topic->id, index});
+        if (parks) {
+          memories_[topic->id].parked_by_operator.insert(index);
         }
-        marked_.insert(topic->id);
+      }
+      marked_.insert(topic->id);
+    }
+  }
+}
+
+void ShardManager::ForgetReleasedPartitions(const Topic& topic) {
+  const std::set<int32_t> parked = ParkedPartitions(image(), topic);
+  for (const int32_t index : ParkedByController(image(), topic)) {
+    if (!parked.contains(index)) {
+      failures_->suspects().Forget({topic.id, index});
+    }
+  }
+}
+
+void ShardManager::AppendParking(Now now, const Topic& topic, const HeldBackPartitions& held_back) {
+  std::vector<v1::MetadataRecord> records = UpdateParking(
+      image(), topic, held_back, std::exchange(memories_[topic.id].parked_by_operator, {}));
+  if (!records.empty()) {
+    records.emplace_back().mutable_write_reason()->set_reason(
+        "the controller parks partitions that crash their nodes, and tries them again later");
+    marked_.insert(topic.id);
+    plan_.AppendBatch(now, std::move(records));
+  }
+}
+
+void ShardManager::NoteFailure(TimePoint now, BrokerEpoch epoch) {
+  const v1::LeaseRecord* lease = image().claims().FindLease(epoch);
+  if (lease == nullptr || failures_->Find(epoch)->is_excused) {
+    return;
+  }
+  // The node can have declined the fatal partition in an earlier call.
+  std::vector<PartitionKey> declined;
+  for (const std::string& name : lease->topics()) {
+    if (const Topic* topic = image().topics().Find(name)) {
+      DeclinedPartitions of_topic = declines_.Of(topic->id);
+      for (const int32_t index : of_topic[BrokerId(lease->broker_id())]) {
+        declined.push_back({topic->id, index});
       }
     }
   }
+  monitor_->NoteCrash(image(), *lease, CrashKind::kFailed);
+  failures_->NoteFailure(now, image(), epoch, declined);
+  MarkTopicsOf(*lease);
 }
 
 void ShardManager::NoteManualMoves(Now now, const std::vector<v1::MetadataRecord>& records) {

@@ -84,6 +84,7 @@ bool NodeReports::Note(const MetadataImage& image, const v1::ClaimPartitionsRequ
 
 void NodeReports::Forget(BrokerEpoch lease) {
   by_lease_.Erase(lease);
+  witnessed_.Erase(lease);
   standbys_.ForgetLease(lease);
 }
 

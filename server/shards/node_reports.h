@@ -45,6 +45,7 @@ class NodeReports final : public ShardReports {
   // report can change the assignment.
   bool Note(const MetadataImage& image, const v1::ClaimPartitionsRequest& request,
             const v1::ClaimPartitionsResponse& response, PartitionRates loads);
+  void NoteWitness(BrokerEpoch lease) { witnessed_.Insert(lease, {}); }
   void Forget(BrokerEpoch lease);
   void ForgetTopic(const Uuid& topic_id);
   void SetHeldBack(const Uuid& topic_id, HeldBackPartitions partitions);
@@ -64,11 +65,13 @@ class NodeReports final : public ShardReports {
   bool HasPreparedStandby(const PartitionKey& partition) const override;
   std::optional<double> LoadOf(const Claim& claim) const override;
   RecentMoves MovesOf(const Uuid& topic_id) const override;
+  bool HasWitness(BrokerEpoch lease) const override { return witnessed_.Contains(lease); }
 
  private:
   PersistentMap<BrokerEpoch, std::shared_ptr<const NodeReport>> by_lease_;
   PersistentMap<Uuid, std::shared_ptr<const HeldBackPartitions>> held_back_;
   PersistentMap<Uuid, std::shared_ptr<const RecentMoves>> moves_;
+  PersistentMap<BrokerEpoch, Nothing> witnessed_;
   Standbys standbys_;
 };
 

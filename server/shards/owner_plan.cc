@@ -10,6 +10,11 @@
 
 namespace kvorum::shards {
 
+int32_t ShareLimit(double part, const Topic& topic) {
+  constexpr double kRoundingError = 1e-6;
+  return std::max(static_cast<int32_t>(2 * part * topic.partition_count() + kRoundingError), 1);
+}
+
 OwnerPlan::OwnerPlan(const Topic& planned_topic, const ActiveBrokers& brokers,
                      const AssignmentHints& known)
     : topic(planned_topic),
@@ -42,6 +47,11 @@ std::vector<LeaseHolder> OwnerPlan::FindNodes() {
     share.is_reserve = may_assign && best == Rank::kWorking && share.rank == Rank::kOnProbation;
     share.is_leaving =
         share.lease->stopping() || share.is_replaced() || (IsDrained(id) && share.rank != best);
+    total_capacity += share.takes || share.is_reserve ? share.capacity : 0;
+  }
+  for (auto& [id, share] : shares) {
+    share.limit =
+        share.takes || share.is_reserve ? ShareLimit(share.capacity / total_capacity, topic) : 0;
   }
   return holders;
 }
@@ -98,6 +108,9 @@ void OwnerPlan::FindTenures(const std::vector<LeaseHolder>& holders) {
       tenure = std::ranges::lower_bound(holders, claim.lease, {}, &LeaseHolder::first)->second;
     }
     tenure.claim = &claim;
+    if (tenure.holder != nullptr) {
+      ++tenure.holder->claim_count;
+    }
   }
 }
 
@@ -130,7 +143,16 @@ bool OwnerPlan::IsLedByClaimant(int32_t index, const Partition& partition) const
 }
 
 bool OwnerPlan::IsSuspect(int32_t index) const {
-  return hints.failures != nullptr && hints.failures->IsSuspect({topic.id, index});
+  return hints.failures != nullptr && hints.failures->suspects().IsSuspect({topic.id, index});
+}
+
+int OwnerPlan::CrashCount(int32_t index) const {
+  return hints.failures == nullptr ? 0 : hints.failures->suspects().CrashCount({topic.id, index});
+}
+
+bool OwnerPlan::IsCulprit(int32_t index) {
+  return hints.failures != nullptr &&
+         IsBefore(hints.failures->suspects().ParkingEnd({topic.id, index}));
 }
 
 bool OwnerPlan::IsBroken(int32_t index) const {
@@ -153,10 +175,7 @@ bool OwnerPlan::IsBefore(TimePoint end) {
 void OwnerPlan::Add(int32_t index, Share& share, std::optional<MoveCost> cost) {
   owners[index] = share.id;
   if (IsSuspect(index)) {
-    const PartitionKey key{topic.id, index};
-    if (share.history != nullptr && hints.failures->IsOnTrial(key, *share.history)) {
-      share.trial_sizes.push_back(hints.failures->TrialSize(key));
-    }
+    share.trials.push_back(index);
   } else if (cost.has_value() && !IsChosenFor(index, share.id)) {
     share.movable.emplace(*cost, -index);
   }
@@ -168,6 +187,7 @@ void OwnerPlan::ChangeCount(Share& share, int32_t index, int32_t difference) {
   auto entry = sorted.extract(&share);
   share.count += difference;
   share.weight += difference * weights[index];
+  share.variance += variances.empty() ? 0 : difference * variances[index];
   share.broken_count += IsBroken(index) ? difference : 0;
   sorted.insert(std::move(entry));
 }

@@ -30,7 +30,11 @@ enum class Rank : uint8_t {
 };
 
 // The cost of changing a partition's planned owner, in ascending order.
-enum class MoveCost : uint8_t { kUnassigned, kUnclaimed, kOpening, kOpen, kHandingOver };
+enum class MoveCost : uint8_t { kUnassigned, kUnclaimed, kOpening, kOpen, kBlamed, kHandingOver };
+
+// Returns the most partitions that a node gets while another can take them, which is twice its part
+// of the capacity (metadata rule X10).
+int32_t ShareLimit(double part, const Topic& topic);
 
 // One registered node that serves the topic, and the partitions that it is planned to own.
 struct Share {
@@ -45,18 +49,22 @@ struct Share {
   bool is_reserve = false;  // it gets those that the takers have no capacity for
   std::string_view rack = {};
   double capacity = 1;
-  Weight weight = 0;  // of its partitions
+  Weight weight = 0;    // of its partitions
+  double variance = 0;  // of that weight
   Weight fair_weight = 1;
   int32_t count = 0;
+  int32_t limit = 0;  // see ShareLimit
+  int32_t claim_count = 0;
   int32_t count_elsewhere = 0;  // in other topics
   int32_t broken_count = 0;
   // Indexes are negated, because a node opens and prepares its highest partitions last.
   absl::btree_set<std::pair<MoveCost, int32_t>> movable = {};
   // Its open partitions by their crashes, which it could give to a node that serves nothing.
   std::vector<std::pair<int, int32_t>> offers = {};
-  std::vector<size_t> trial_sizes = {};  // of the suspects that it is trying
+  std::vector<int32_t> trials = {};  // the suspects that it is trying
 
   bool HasDeclined(int32_t index) const { return declined != nullptr && declined->contains(index); }
+  bool has_room() const { return count < limit; }
   BrokerEpoch epoch() const { return BrokerEpoch(lease->broker_epoch()); }
   Weight excess() const { return weight - fair_weight; }
   double Use(Weight added = 0) const {
@@ -93,7 +101,10 @@ struct OwnerPlan {
   Share* FindStandby(int32_t index);
   bool IsDrained(BrokerId id) const;
   bool IsLedByClaimant(int32_t index, const Partition& partition) const;
+  int CrashCount(int32_t index) const;
   bool IsSuspect(int32_t index) const;
+  // Returns true if the failure rules keep the partition parked.
+  bool IsCulprit(int32_t index);
   bool IsBroken(int32_t index) const;
   bool IsChosenFor(int32_t index, BrokerId node) const;
   // Returns true if `end` is still to come, and then limits the validity of the plan to it.
@@ -111,10 +122,11 @@ struct OwnerPlan {
   const MetadataImage& image;
   const AssignmentHints& hints;
   const std::set<int32_t> parked;
-  std::vector<BrokerId> owners;  // by partition
-  std::vector<Weight> weights;   // by partition
-  std::vector<Tenure> tenures;   // by partition
-  double total_capacity = 0;     // of the takers and the reserves
+  std::vector<BrokerId> owners;   // by partition
+  std::vector<Weight> weights;    // by partition
+  std::vector<double> variances;  // of the weights
+  std::vector<Tenure> tenures;    // by partition
+  double total_capacity = 0;      // of the takers and the reserves
   std::map<int32_t, MoveCause> causes;
   std::map<BrokerId, Share> shares;
   Shares takers;

@@ -7,7 +7,9 @@
 namespace kvorum::shards {
 namespace {
 
-constexpr double kAveragingSeconds = 120;
+constexpr double kMomentarySeconds = 30;
+constexpr double kRecentSeconds = 120;
+constexpr double kLastingSeconds = 180;
 constexpr double kSufficientCoverage = 0.2;  // about half a minute of reports
 constexpr double kHighestRate = 1e15;        // so that sums stay finite
 
@@ -49,17 +51,21 @@ void PartitionLoads::AddRates(const MetadataImage& image, BrokerEpoch lease, con
                               const Reading& after) {
   const double seconds =
       (static_cast<double>(after.clock_ms) - static_cast<double>(before.clock_ms)) / 1'000;
-  const double part = -std::expm1(-seconds / kAveragingSeconds);
+  const double part = -std::expm1(-seconds / kRecentSeconds);
+  const double momentary_part = -std::expm1(-seconds / kMomentarySeconds);
+  const double lasting_part = -std::expm1(-seconds / kLastingSeconds);
   for (const auto& [token, total] : after.totals) {
     const auto earlier = before.totals.find(token);
     if (earlier == before.totals.end() || part <= 0) {
       continue;
     }
     const Claim& claim = *image.claims().Find(lease, token);
-    Average& average = averages_.at(claim.topic_id)[claim.partition];
+    Rates& rates = averages_.at(claim.topic_id)[claim.partition];
     const double rate = std::clamp((total - earlier->second) / seconds, 0.0, kHighestRate);
-    average.sum += part * (rate - average.sum);
-    average.coverage += part * (1 - average.coverage);
+    rates.recent.Add(rate, part);
+    rates.lasting.Add(rate, lasting_part);
+    rates.momentary.Add(rate, momentary_part);
+    rates.variance.Add(std::pow(rates.momentary.value() - rates.lasting.value(), 2), lasting_part);
   }
 }
 
@@ -79,37 +85,38 @@ PartitionRates PartitionLoads::Note(const MetadataImage& image,
   PartitionRates rates;
   for (const auto& [token, total] : reading.totals) {
     const Claim& claim = *image.claims().Find(lease, token);
-    if (const Average& average = averages_.at(claim.topic_id)[claim.partition];
+    if (const Average& average = averages_.at(claim.topic_id)[claim.partition].recent;
         average.coverage > 0) {
-      rates[{claim.topic_id, claim.partition}] = average.rate();
+      rates[{claim.topic_id, claim.partition}] = average.value();
     }
   }
   return rates;
 }
 
 LoadHints PartitionLoads::Estimate(const Topic& topic, MoveBudget budget) const {
-  LoadHints hints{std::vector<double>(topic.partition_count()), std::move(budget)};
+  const std::vector<double> zeros(topic.partition_count());
+  LoadHints hints{.rates = zeros, .variances = zeros, .budget = std::move(budget)};
   const auto found = averages_.find(topic.id);
   if (found == averages_.end()) {
     return hints;
   }
-  const auto is_known = [](const Average& one) { return one.coverage >= kSufficientCoverage; };
+  const auto is_known = [](const Rates& one) { return one.recent.coverage >= kSufficientCoverage; };
   double total_rate = 0;
   double total_coverage = 0;
   int count = 0;
-  for (const Average& average : found->second) {
-    if (is_known(average)) {
-      total_rate += average.rate();
-      total_coverage += average.coverage;
+  for (const Rates& rates : found->second) {
+    if (is_known(rates)) {
+      total_rate += rates.lasting.value();
+      total_coverage += rates.recent.coverage;
       ++count;
     }
   }
-  if (count > 0) {
-    hints.confidence = total_coverage / count;
-    std::ranges::transform(found->second, hints.rates.begin(), [&](const Average& average) {
-      return is_known(average) ? average.rate() : total_rate / count;
-    });
+  for (size_t index = 0; count > 0 && index < zeros.size(); ++index) {
+    const Rates& rates = found->second[index];
+    hints.rates[index] = is_known(rates) ? rates.lasting.value() : total_rate / count;
+    hints.variances[index] = is_known(rates) ? rates.variance.value() : 0;
   }
+  hints.confidence = count > 0 ? total_coverage / count : 1;
   return hints;
 }
 

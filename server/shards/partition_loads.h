@@ -29,7 +29,19 @@ class PartitionLoads {
     double sum = 0;
     double coverage = 0;  // from 0 to 1
 
-    double rate() const { return sum / coverage; }
+    // `part` is the weight of the new value, from 0 to 1.
+    void Add(double value, double part) {
+      sum += part * (value - sum);
+      coverage += part * (1 - coverage);
+    }
+    double value() const { return sum / coverage; }
+  };
+  // Operators see the recent rate. The planner uses the lasting one, and how much it swings.
+  struct Rates {
+    Average recent;
+    Average lasting;
+    Average momentary;
+    Average variance;  // of `momentary` around `lasting`
   };
   // A node's last report.
   struct Reading {
@@ -43,7 +55,7 @@ class PartitionLoads {
                 const Reading& after);
 
   std::map<BrokerEpoch, Reading> readings_;
-  std::map<Uuid, std::vector<Average>> averages_;  // only for the topics that have had some load
+  std::map<Uuid, std::vector<Rates>> averages_;  // only for the topics that have had some load
 };
 
 }  // namespace kvorum::shards

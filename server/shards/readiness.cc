@@ -41,7 +41,7 @@ bool OffersNothing(const MetadataImage& image, const FailureRules& failures,
       continue;
     }
     const Claim* claim = image.claims().Find(*topic.name, index);
-    if (claim == nullptr ? !failures.IsSuspect({topic.id, index})
+    if (claim == nullptr ? !failures.suspects().IsSuspect({topic.id, index})
                          : !StaysWithOwner(image, failures, reports, *claim, partition)) {
       return false;
     }

@@ -58,7 +58,7 @@ void AddToNames(std::string name, google::protobuf::RepeatedPtrField<std::string
 bool HasServiceProblem(const ServiceStatus& service) {
   return service.unserved_count() > 0 || service.has_parked_by_operator() ||
          !service.probation_nodes().empty() || !service.wildcard_nodes().empty() ||
-         service.has_oversized() || service.has_without_standby();
+         service.has_oversized() || service.has_without_standby() || service.awaits_move_budget();
 }
 
 }  // namespace
@@ -101,11 +101,14 @@ void ServiceMonitor::NoteRegistration(TimePoint now, const NodeHistory& node,
 }
 
 void ServiceMonitor::NoteCrash(const MetadataImage& image, const v1::LeaseRecord& lease,
-                               bool is_witnessed) {
+                               CrashKind kind) {
   const NodeHistory& node = *failures_.Find(BrokerEpoch(lease.broker_epoch()));
-  const std::string event =
-      is_witnessed ? fmt::format("a witness reports that node {} has exited", node.name)
-                   : fmt::format("the lease of node {} has expired", node.name);
+  std::string event = fmt::format("the lease of node {} has expired", node.name);
+  if (kind == CrashKind::kWitnessed) {
+    event = fmt::format("a witness reports that node {} has exited", node.name);
+  } else if (kind == CrashKind::kFailed) {
+    event = fmt::format("node {} reports that it has failed", node.name);
+  }
   log_(fmt::format("{} while it served {} partitions", event, node.opened.size()));
   for (const std::string& name : lease.topics()) {
     const Topic* topic = image.topics().Find(name);
@@ -129,11 +132,13 @@ void ServiceMonitor::NotePreparedStandby(TimePoint now, const PartitionKey& part
   }
 }
 
-void ServiceMonitor::NotePlan(TimePoint now, const Topic& topic, bool has_standbys,
-                              std::vector<int32_t> oversized) {
+void ServiceMonitor::NotePlan(TimePoint now, const Topic& topic, const TopicSettings& settings,
+                              const Assignment& assignment) {
   TopicState& state = topics_.at(topic.id);
-  state.oversized = std::move(oversized);
-  state.last_standby.resize(has_standbys ? static_cast<size_t>(topic.partition_count()) : 0, now);
+  state.oversized = assignment.oversized;
+  state.awaits_budget = assignment.awaits_budget && settings.moves_per_hour > 0;
+  state.last_standby.resize(
+      settings.has_standbys ? static_cast<size_t>(topic.partition_count()) : 0, now);
 }
 
 void ServiceMonitor::NoteParkings(TimePoint now, const Topic& topic,
@@ -144,8 +149,8 @@ void ServiceMonitor::NoteParkings(TimePoint now, const Topic& topic,
       log_(
           fmt::format("parking partition {} of topic {} for {} s, because {} nodes have crashed "
                       "with it",
-                      index, *topic.name, WholeSeconds(failures_.ParkingEnd(key) - now),
-                      failures_.CrashCount(key)));
+                      index, *topic.name, WholeSeconds(failures_.suspects().ParkingEnd(key) - now),
+                      failures_.suspects().CrashCount(key)));
     }
   }
 }
@@ -247,15 +252,17 @@ void ServiceMonitor::DescribePartitions(TimePoint now, const MetadataImage& imag
                                         v1::DataPlaneStatus& status) const {
   ServiceStatus& service = description.service;
   const std::set<int32_t> parked = ParkedPartitions(image, topic);
+  const std::set<int32_t> parked_by_controller = ParkedByController(image, topic);
   for (const auto& [index, since] : topics_.at(topic.id).unserved) {
     const PartitionKey key{topic.id, index};
-    if (parked.contains(index)) {
+    if (parked.contains(index) && !parked_by_controller.contains(index)) {
       AddToPartitions(index, *service.mutable_parked_by_operator());
       continue;
     }
     const Broker* leader = image.brokers().Find(topic.partitions.Find(index).value().leader);
     if (leader == nullptr) {
-      const bool is_parked = reports_.StateWithoutNode(key) == v1::PartitionOwner::STATE_PARKED;
+      const bool is_parked = parked.contains(index) ||
+                             reports_.StateWithoutNode(key) == v1::PartitionOwner::STATE_PARKED;
       AddToPartitions(index, is_parked ? *service.mutable_parked_by_controller()
                                        : *service.mutable_unassigned());
       service.set_unserved_count(service.unserved_count() + 1);
@@ -284,6 +291,7 @@ void ServiceMonitor::DescribePlan(TimePoint now, const MetadataImage& image, con
                                   ServiceStatus& service) const {
   constexpr Duration kTimeToPrepare = std::chrono::minutes(5);
   const TopicState& state = topics_.at(topic.id);
+  service.set_awaits_move_budget(state.awaits_budget);
   for (const int32_t index : state.oversized) {
     AddToPartitions(index, *service.mutable_oversized());
   }

@@ -8,11 +8,15 @@
 #include <vector>
 
 #include "kvorum/v1/quorum.pb.h"
+#include "server/metadata/claims/topic_settings.h"
+#include "server/shards/assignment.h"
 #include "server/shards/failure_rules.h"
 #include "server/shards/node_reports.h"
 #include "server/shards/owner_move.h"
 
 namespace kvorum::shards {
+
+enum class CrashKind : uint8_t { kExpired, kWitnessed, kFailed };
 
 // Tells operators about exclusive topics: it logs and counts crashes and moves, and measures how
 // long partitions are unserved. Soft state of the leader. Owned by ShardManager; loop thread
@@ -31,12 +35,12 @@ class ServiceMonitor {
   void NoteOpened(const PartitionKey& partition);
   void NoteClosed(TimePoint last_service, const PartitionKey& partition);
   void NoteRegistration(TimePoint now, const NodeHistory& node, bool replaces_another);
-  void NoteCrash(const MetadataImage& image, const v1::LeaseRecord& lease, bool is_witnessed);
+  void NoteCrash(const MetadataImage& image, const v1::LeaseRecord& lease, CrashKind kind);
   void NoteIgnoredExit(const NodeHistory& node);
   void NotePreparedStandby(TimePoint now, const PartitionKey& partition);
   // REQUIRES: the topic is watched.
-  void NotePlan(TimePoint now, const Topic& topic, bool has_standbys,
-                std::vector<int32_t> oversized);
+  void NotePlan(TimePoint now, const Topic& topic, const TopicSettings& settings,
+                const Assignment& assignment);
   // Logs the partitions of `held_back` that the reports do not show as parked yet.
   void NoteParkings(TimePoint now, const Topic& topic, const HeldBackPartitions& held_back);
   // Returns a summary of the moves for the history.
@@ -52,6 +56,7 @@ class ServiceMonitor {
     int64_t crash_count = 0;
     std::array<int64_t, kMoveCauseCount> move_counts{};
     std::vector<int32_t> oversized;
+    bool awaits_budget = false;
     std::vector<TimePoint> last_standby;  // by partition; empty if the topic has no standbys
   };
   // The result for one topic, while Describe builds it.

@@ -5,8 +5,10 @@
 
 #include "server/base/mutants.h"
 #include "server/metadata/brokers/broker_fencing.h"
+#include "server/metadata/claims/claims_commands.h"
 #include "server/metadata/claims/hand_over.h"
 #include "server/metadata/claims/leases.h"
+#include "server/metadata/claims/parking.h"
 #include "server/metadata/claims/topic_settings.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/restored_image.h"
@@ -57,6 +59,9 @@ void ShardManager::Start(TimePoint now) {
     if (image().claims().FindAny(*image().topics().Find(id)->name) != nullptr) {
       memories_[id].loads_known_at = now + kLoadLearningTime;
     }
+    for (const int32_t index : ParkedByController(image(), *image().topics().Find(id))) {
+      failures_->suspects().AdoptParking(now, {id, index});
+    }
   }
   MarkAllTopics();
 }
@@ -92,7 +97,14 @@ void ShardManager::NoteCall(TimePoint now, const v1::ClaimPartitionsRequest& req
   const BrokerEpoch epoch(request.broker_epoch());
   if (!request.has_exited()) {
     NoteDeclines(now, request);
-  } else if (!records.empty() && failures_->MustAwaitExpiry(now, epoch)) {
+    if (request.progress().has_failed()) {
+      NoteFailure(now, epoch);
+    }
+  } else if (IsWitnessCheck(request)) {
+    if (image().claims().FindLease(epoch) != nullptr) {
+      reports_.NoteWitness(epoch);
+    }
+  } else if (!records.empty() && failures_->MustAwaitExpiry(epoch)) {
     monitor_->NoteIgnoredExit(*failures_->Find(epoch));
     records.clear();
   } else if (!records.empty()) {
@@ -162,7 +174,7 @@ void ShardManager::BeforeAppend(Now now, const CommandRequest& command,
 void ShardManager::OnExecuted(const CommandRequest& command,
                               const google::protobuf::Message& response) {
   if (const auto* request = std::get_if<v1::AlterConfigsRequest>(&command)) {
-    NoteReleases(*request, dynamic_cast<const v1::AlterConfigsResponse&>(response));
+    NoteParkingByOperator(*request, dynamic_cast<const v1::AlterConfigsResponse&>(response));
   }
 }
 
@@ -288,7 +300,7 @@ void ShardManager::NoteCrash(TimePoint now, const v1::LeaseRecord& lease, bool i
       memories_[topic->id].expired.insert(BrokerId(lease.broker_id()));
     }
   }
-  monitor_->NoteCrash(image(), lease, is_witnessed);
+  monitor_->NoteCrash(image(), lease, is_witnessed ? CrashKind::kWitnessed : CrashKind::kExpired);
   failures_->NoteCrash(now, image(), BrokerEpoch(lease.broker_epoch()), is_witnessed);
 }
 
@@ -371,6 +383,7 @@ AssignmentHints ShardManager::TakeHints(TimePoint now, const Topic& topic) {
 }
 
 void ShardManager::Assign(Now now, const Topic& topic) {
+  ForgetReleasedPartitions(topic);
   Assignment assignment = AssignOwners(topic, {.image = image()}, TakeHints(now.now, topic));
   TopicMemory& memory = memories_[topic.id];
   memory.budget = std::move(assignment.budget);
@@ -387,13 +400,18 @@ void ShardManager::Assign(Now now, const Topic& topic) {
   }
   reassignments_.Set(topic.id, assignment.valid_until);
   monitor_->Watch(now.now, image(), topic);
-  monitor_->NotePlan(now.now, topic, memory.has_standbys, std::move(assignment.oversized));
+  monitor_->NotePlan(now.now, topic, TopicSettings::Of(image(), topic), assignment);
   monitor_->NoteParkings(now.now, topic, assignment.held_back);
-  reports_.SetHeldBack(topic.id, std::move(assignment.held_back));
-  std::vector<v1::MetadataRecord>& records = assignment.records;
-  if (records.empty()) {
-    return;
+  reports_.SetHeldBack(topic.id, assignment.held_back);
+  const Uuid topic_id = topic.id;  // an append ends the life of `topic`
+  if (!assignment.records.empty()) {
+    AppendMoves(now, topic, assignment);
   }
+  AppendParking(now, *image().topics().Find(topic_id), assignment.held_back);
+}
+
+void ShardManager::AppendMoves(Now now, const Topic& topic, Assignment& assignment) {
+  std::vector<v1::MetadataRecord>& records = assignment.records;
   if (!assignment.moves.empty()) {
     records.emplace_back().mutable_write_reason()->set_reason(
         monitor_->NoteMoves(now.wall_ms, image(), topic, assignment.moves));

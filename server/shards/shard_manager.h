@@ -70,6 +70,7 @@ class ShardManager final : public controller::LeaderDuty {
   // The state that a topic's next assignment needs. See AssignmentHints and Assignment.
   struct TopicMemory {
     std::map<int32_t, BrokerId> chosen;
+    std::set<int32_t> parked_by_operator;
     std::set<BrokerId> recalled;
     std::set<BrokerId> expired;
     bool awaits_openings = false;
@@ -98,13 +99,19 @@ class ShardManager final : public controller::LeaderDuty {
   void AssignMarkedTopics(Now now);
   AssignmentHints TakeHints(TimePoint now, const Topic& topic);
   void Assign(Now now, const Topic& topic);
+  void AppendMoves(Now now, const Topic& topic, Assignment& assignment);
   void UnregisterDepartedNodes(Now now);
 
   void NoteManualMoves(Now now, const std::vector<v1::MetadataRecord>& records);
-  // Clears the suspects that are subtracted from the config parked.partitions.
-  void NoteReleases(const v1::AlterConfigsRequest& request,
-                    const v1::AlterConfigsResponse& response);
+  // Forgets the crashes of the partitions that an operator parks or releases.
+  void NoteParkingByOperator(const v1::AlterConfigsRequest& request,
+                             const v1::AlterConfigsResponse& response);
   bool AppliesFailureRules() const;
+  // Counts the crash of a node that reports its own failure, once.
+  void NoteFailure(TimePoint now, BrokerEpoch epoch);
+  void ForgetReleasedPartitions(const Topic& topic);
+  // Writes the beginning or end of parkings to the log.
+  void AppendParking(Now now, const Topic& topic, const HeldBackPartitions& held_back);
   // Returns true if the renewal can change the assignment.
   bool NoteProgress(TimePoint now, const v1::LeaseRecord& lease,
                     v1::ClaimPartitionsResponse& response);

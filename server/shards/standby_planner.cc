@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <limits>
 #include <map>
 #include <set>
 #include <tuple>
@@ -33,45 +34,30 @@ class StandbyPlanner {
     }
     for (Node& node : nodes_) {
       const double share = capacity > 0 ? node.share->capacity / capacity : 1;
-      node.limit = 2 * share * plan_.topic.partition_count();
+      node.limit = ShareLimit(share, plan_.topic);
     }
   }
 
   void Plan() && {
-    constexpr int kMaxChoicesPerTurn = 1'000;
     std::vector<Slot> slots = KeepStandbys();
     if (awaits_reports_ || racks_.empty()) {
       return;
     }
-    std::erase_if(slots, [this](const Slot& slot) { return !MayImprove(slot); });
-    std::ranges::stable_sort(slots, std::greater<>(), [this](const Slot& slot) {
-      return std::pair(slot.standby == nullptr, plan_.weights[slot.index]);
-    });
-    int choices = 0;
-    // Repeating a search that has failed for an owner would make each turn quadratic.
-    std::set<std::tuple<const Node*, bool, Flaws>> searched_in_vain;
-    for (const Slot& slot : slots) {
-      const std::tuple search(slot.owner, slot.standby == nullptr, FlawsOf(slot));
-      if (!MayImprove(slot) || searched_in_vain.contains(search)) {
-        continue;
-      }
-      if (choices == kMaxChoicesPerTurn) {
-        plan_.result.valid_until = plan_.hints.now;
-        return;
-      }
-      if (Choose(slot)) {
-        ++choices;
-      } else if (plan_.hints.declined.empty()) {
-        searched_in_vain.insert(search);
-      }
+    Improve(slots, Goal::kRemoveFlaws);
+    if (!plan_.hints.delays_levelling) {
+      Improve(slots, Goal::kLevelAndSpread);
+      Improve(slots, Goal::kLevel);
     }
   }
 
  private:
+  // Levelling first moves the standbys that also spread the partitions of their owner better.
+  enum class Goal : uint8_t { kRemoveFlaws, kLevelAndSpread, kLevel };
+
   struct Node {
     const Share* share = nullptr;
     bool is_candidate = false;
-    double limit = 0;  // twice its share of the standbys
+    int32_t limit = 0;  // of its standbys
     int32_t count = 0;
     Weight weight = 0;
     Weight weight_of_owner = 0;            // only while Choose runs
@@ -99,11 +85,65 @@ class StandbyPlanner {
                                    : FlawsOf(*slot.standby, *slot.owner, slot.standby->count - 1);
   }
 
-  bool MayImprove(const Slot& slot) const {
+  static double UseOf(const Node& node, int32_t added = 0) {
+    return (node.count + added) / node.share->capacity;
+  }
+
+  // `lowest_use` is a lower bound for the use of a node that gets one more standby.
+  bool MayImprove(const Slot& slot, Goal goal, double lowest_use) const {
+    if (goal != Goal::kRemoveFlaws) {
+      return slot.standby != nullptr && slot.standby != slot.owner && slot.standby->is_candidate &&
+             UseOf(*slot.standby) > lowest_use;
+    }
     const auto [is_full, shares_rack] = FlawsOf(slot);
     const bool has_other_rack = racks_.size() > racks_.count(slot.owner->share->rack);
     return slot.standby == nullptr ||
            (!plan_.hints.delays_levelling && (is_full || (shares_rack && has_other_rack)));
+  }
+
+  void Improve(std::vector<Slot>& all_slots, Goal goal) {
+    constexpr int kMaxChoicesPerTurn = 1'000;
+    double lowest_use = std::numeric_limits<double>::infinity();
+    for (const Node& node : nodes_) {
+      lowest_use = node.is_candidate ? std::min(lowest_use, UseOf(node, 1)) : lowest_use;
+    }
+    std::vector<Slot*> slots;
+    for (Slot& slot : all_slots) {
+      if (MayImprove(slot, goal, lowest_use)) {
+        slots.push_back(&slot);
+      }
+    }
+    std::ranges::stable_sort(slots, std::greater<>(), [this](const Slot* slot) {
+      return std::pair(slot->standby == nullptr, plan_.weights[slot->index]);
+    });
+    // Repeating a search that has failed would make each turn quadratic.
+    std::set<std::pair<const Node*, const Node*>> searched_in_vain;
+    for (Slot* slot : slots) {
+      const std::pair<const Node*, const Node*> search(slot->owner, slot->standby);
+      if (!MayImprove(*slot, goal, lowest_use) || searched_in_vain.contains(search)) {
+        continue;
+      }
+      if (choice_count_ == kMaxChoicesPerTurn) {
+        plan_.result.valid_until = plan_.hints.now;
+        return;
+      }
+      if (Choose(*slot, goal)) {
+        ++choice_count_;
+      } else if (plan_.hints.declined.empty()) {
+        searched_in_vain.insert(search);
+      }
+    }
+  }
+
+  // Returns true if `node` is a better standby than the one that the partition has.
+  bool IsBetter(const Node& node, const Slot& slot, Goal goal) const {
+    const Flaws flaws = FlawsOf(node, *slot.owner, node.count);
+    if (goal == Goal::kRemoveFlaws) {
+      return slot.standby == nullptr || flaws < FlawsOf(slot);
+    }
+    return node.share->declined == nullptr && flaws <= FlawsOf(slot) &&
+           UseOf(node, 1) < UseOf(*slot.standby) &&
+           (goal == Goal::kLevel || node.weight_of_owner < slot.standby->weight_of_owner);
   }
 
   void Count(const Slot& slot, int32_t difference) {
@@ -143,7 +183,7 @@ class StandbyPlanner {
   }
 
   // Returns false if no node is better than the partition's standby.
-  bool Choose(const Slot& slot) {
+  bool Choose(Slot& slot, Goal goal) {
     const Weight weight = plan_.weights[slot.index];
     for (const auto& [node, of_owner] : slot.owner->backups) {
       node->weight_of_owner = of_owner;
@@ -152,7 +192,8 @@ class StandbyPlanner {
     std::tuple<Flaws, double, double> lowest_cost;
     for (Node& node : nodes_) {
       if (!node.is_candidate || &node == slot.owner || &node == slot.standby ||
-          node.count >= kMaxClaimsPerLease || node.share->HasDeclined(slot.index)) {
+          node.count >= kMaxClaimsPerLease || node.share->HasDeclined(slot.index) ||
+          !IsBetter(node, slot, goal)) {
         continue;
       }
       const std::tuple cost(FlawsOf(node, *slot.owner, node.count),
@@ -166,13 +207,14 @@ class StandbyPlanner {
     for (const auto& [node, of_owner] : slot.owner->backups) {
       node->weight_of_owner = 0;
     }
-    if (best == nullptr || (slot.standby != nullptr && std::get<0>(lowest_cost) >= FlawsOf(slot))) {
+    if (best == nullptr) {
       return false;
     }
     if (slot.standby != nullptr) {
       Count(slot, -1);
     }
-    Count({slot.index, slot.owner, best}, 1);
+    slot.standby = best;
+    Count(slot, 1);
     plan_.result.standby_changes.emplace_back(slot.index, best->share->epoch());
     return true;
   }
@@ -182,6 +224,7 @@ class StandbyPlanner {
   std::map<const Share*, size_t> positions_;
   std::set<std::string_view> racks_;  // of the candidates
   bool awaits_reports_ = false;
+  int choice_count_ = 0;
 };
 
 }  // namespace

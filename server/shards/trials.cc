@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <iterator>
 #include <tuple>
 #include <utility>
 
@@ -9,69 +10,71 @@
 
 namespace kvorum::shards {
 
-// Returns the nodes that may try suspects, oldest first.
-std::vector<Share*> Trials::FindTriers(const std::vector<PartitionKey>& all_suspects) {
+// Returns the nodes that may try suspects, smallest first.
+std::vector<Share*> Trials::FindTriers() {
   // A crash during trials of two topics would not narrow the search in either.
   std::set<BrokerId> busy;
-  for (const PartitionKey& key : all_suspects) {
-    const Topic* other =
-        key.topic_id == plan_.topic.id ? nullptr : plan_.image.topics().Find(key.topic_id);
-    const Share* share = other == nullptr
-                             ? nullptr
-                             : plan_.FindShare(PlannedOwner(*other->partitions.Find(key.index)));
-    if (share != nullptr && share->history != nullptr &&
-        plan_.hints.failures->IsOnTrial(key, *share->history)) {
-      busy.insert(share->id);
+  for (const PartitionKey& key : plan_.hints.failures->suspects().All()) {
+    if (const Topic* other = plan_.image.topics().Find(key.topic_id);
+        other != nullptr && other->id != plan_.topic.id &&
+        plan_.hints.failures->suspects().CrashCount(key) > 2) {
+      busy.insert(PlannedOwner(other->partitions.Find(key.index).value()));
     }
-  }
-  bool has_sound_partition = false;
-  for (int32_t index = 0; index < plan_.topic.partition_count() && !has_sound_partition; ++index) {
-    has_sound_partition =
-        !plan_.IsSuspect(index) && !plan_.IsBroken(index) && !plan_.parked.contains(index);
   }
   std::vector<Share*> triers;
-  for (Share* share : plan_.takers) {
-    if (share->history != nullptr && share->rank != Rank::kOnProbation &&
-        share->rank < Rank::kLate && !busy.contains(share->id) &&
-        (share->history->has_served || !has_sound_partition)) {
-      triers.push_back(share);
-    }
-  }
-  std::ranges::sort(triers, {}, [](const Share* share) { return share->lease->broker_epoch(); });
+  std::ranges::copy_if(plan_.takers, std::back_inserter(triers), [&busy](const Share* share) {
+    return share->rank < Rank::kLate && !busy.contains(share->id);
+  });
   return triers;
 }
 
-// `suspects` are those that have no owner that can stay.
+// `suspects` are those that have no owner that can stay. They are dealt out, so that the next crash
+// has few of them in common with the last.
 void Trials::PlanTrials(std::vector<int32_t> suspects) {
   if (suspects.empty()) {
     return;
   }
-  const FailureRules& failures = *plan_.hints.failures;
-  std::vector<int32_t> waiting;
-  for (const int32_t index : suspects) {
-    const bool is_parked = plan_.IsBefore(failures.ParkingEnd({plan_.topic.id, index}));
-    plan_.result.held_back[index] =
-        is_parked ? v1::PartitionOwner::STATE_PARKED : v1::PartitionOwner::STATE_SUSPECT;
-    plan_.LeaveWithClaimant(index);
-    if (!is_parked) {
-      waiting.push_back(index);
+  const std::vector<Share*> triers = FindTriers();
+  const auto trial_size = [&](int32_t index) {
+    return plan_.hints.failures->suspects().TrialSize({plan_.topic.id, index}, triers.size());
+  };
+  // The suspects with a limited trial size that one node tries, and the smallest such size.
+  struct Trial {
+    size_t count = 0;
+    size_t size = SIZE_MAX;
+
+    bool Admits(size_t added) const { return added == SIZE_MAX || count < std::min(size, added); }
+    void Add(size_t added) { *this = {count + (added == SIZE_MAX ? 0 : 1), std::min(size, added)}; }
+  };
+  std::vector<Trial> trials(triers.size());
+  for (size_t i = 0; i < triers.size(); ++i) {
+    for (const int32_t index : triers[i]->trials) {
+      trials[i].Add(trial_size(index));
     }
   }
-  std::ranges::stable_sort(
-      waiting, {}, [&](int32_t index) { return failures.CrashCount({plan_.topic.id, index}); });
-  for (Share* node : FindTriers(failures.Suspects())) {
-    const std::vector<size_t>& sizes = node->trial_sizes;
-    size_t limit = sizes.empty() ? SIZE_MAX : std::ranges::min(sizes);
-    for (size_t i = 0; i < waiting.size() && sizes.size() < limit; ++i) {
-      const int32_t index = waiting[i];
-      const size_t size = failures.TrialSize({plan_.topic.id, index});
-      if (plan_.result.held_back.contains(index) && !node->HasDeclined(index) &&
-          sizes.size() < size) {
-        limit = std::min(limit, size);
-        plan_.result.held_back.erase(index);
-        plan_.causes[index] = MoveCause::kTrial;
-        plan_.Add(index, *node, std::nullopt);
+  const auto order = [&](size_t i) {
+    return std::pair(!triers[i]->has_room(), triers[i]->trials.size());
+  };
+  std::ranges::stable_sort(suspects, std::greater<>(),
+                           [this](int32_t index) { return plan_.CrashCount(index); });
+  for (const int32_t index : suspects) {
+    const bool is_culprit = plan_.IsCulprit(index);
+    const size_t size = is_culprit ? 0 : trial_size(index);
+    std::optional<size_t> best;
+    for (size_t i = 0; i < triers.size(); ++i) {
+      if (trials[i].Admits(size) && !triers[i]->HasDeclined(index) &&
+          (!best.has_value() || order(i) < order(*best))) {
+        best = i;
       }
+    }
+    if (best.has_value()) {
+      trials[*best].Add(size);
+      plan_.causes[index] = MoveCause::kTrial;
+      plan_.Add(index, *triers[*best], std::nullopt);
+    } else {
+      plan_.result.held_back[index] =
+          is_culprit ? v1::PartitionOwner::STATE_PARKED : v1::PartitionOwner::STATE_SUSPECT;
+      plan_.LeaveWithClaimant(index);
     }
   }
 }
@@ -101,7 +104,7 @@ bool Trials::NeedsFirstPartition(const Share& share) const {
   // A new leader does not know whether such a node still runs.
   const bool is_unconfirmed = node->is_adopted && share.report == nullptr;
   // Levelling by load can empty a node whose only partition was too heavy for it.
-  const bool was_emptied = plan_.hints.load.has_value() && node->is_proven && node->has_served;
+  const bool was_emptied = plan_.hints.load.has_value() && node->is_proven;
   return !is_unconfirmed && !was_emptied;
 }
 
@@ -126,9 +129,13 @@ void Trials::GiveFirstPartitions() {
       plan_.result.awaits_openings = true;
       return;
     }
-    const int32_t index = -giver->offers.back().second;
-    giver->offers.pop_back();
+    // Each attempt uses another partition, because the fault can be in the last one.
+    const auto offer =
+        giver->offers.end() - 1 - node->history->failed_attempts % std::ssize(giver->offers);
+    const int32_t index = -offer->second;
+    giver->offers.erase(offer);
     giver->movable.erase({MoveCost::kOpen, -index});
+    giver->movable.erase({MoveCost::kBlamed, -index});
     plan_.ChangeCount(*giver, index, -1);
     plan_.causes[index] = MoveCause::kProbe;
     plan_.Add(index, *node, std::nullopt);

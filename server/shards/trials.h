@@ -16,7 +16,7 @@ class Trials {
   void GiveFirstPartitions();
 
  private:
-  std::vector<Share*> FindTriers(const std::vector<PartitionKey>& all_suspects);
+  std::vector<Share*> FindTriers();
   bool NeedsFirstPartition(const Share& share) const;
   Share* FindGiver();
 

@@ -130,10 +130,12 @@ TEST_F(PlacementRulesTest, LoadMovesPartitionsOnlyWithTheConfigAndWithinTheBudge
   const int32_t hot = Owners()[0].broker_id();
   Serve(seconds(80));
   EXPECT_EQ(Held(hot), 3) << "a new leader has no moves saved up";
+  EXPECT_TRUE(Problems().services(0).awaits_move_budget());
   Serve(seconds(30));
   EXPECT_EQ(Held(hot), 2);
   Serve(seconds(90));
   EXPECT_EQ(Held(hot), 1);
+  EXPECT_FALSE(Problems().services(0).awaits_move_budget());
   EXPECT_EQ(Placement().moves(0).cause(), "levelling");
   EXPECT_THAT(Problems().services(0).oversized().indexes(), testing::ElementsAre(0));
 }
@@ -163,7 +165,7 @@ TEST_F(PlacementRulesTest, ADelayedOrMalformedLoadReportChangesNoEstimate) {
 
 TEST_F(PlacementRulesTest, AWitnessEndsALeaseButNotThatOfTheNextOwner) {
   const int32_t second = ArriveIn("");
-  Serve(2 * kLease);  // so that the first crash counts against no partition
+  Serve(2 * kLease);
   v1::ClaimPartitionsRequest contradictory = nodes[first];
   contradictory.set_has_exited(true);
   EXPECT_EQ(Do(contradictory)->reason(), ErrorReason::INVALID_REQUEST);
@@ -182,8 +184,8 @@ TEST_F(PlacementRulesTest, AWitnessEndsALeaseButNotThatOfTheNextOwner) {
   EXPECT_EQ(Held(third), kShards);
   Serve(2 * kLease);
   const int32_t fourth = ArriveIn("");
-  Kill(third);
-  EXPECT_EQ(Sync(fourth).granted_size(), kShards) << "it had served them for a lease";
+  Kill(third);  // it had served them for a lease
+  EXPECT_EQ(Sync(fourth).granted_size(), kShards / 2) << "after three crashes, it tries half";
 }
 
 TEST_F(PlacementRulesTest, ADelayedRenewalDoesNotWithdrawAWitnessedCrash) {
@@ -227,6 +229,58 @@ TEST_F(PlacementRulesTest, AStandbyInAnotherRackGetsThePartitionAndSurvivesAFail
   EXPECT_TRUE(std::ranges::all_of(Owners(), &v1::PartitionOwner::is_standby_prepared));
   Set(kStandby, "false");
   EXPECT_EQ(Sync(east[1]).standby_size(), 0);
+}
+
+TEST_F(PlacementRulesTest, AWitnessCheckEndsNoLease) {
+  v1::ClaimPartitionsRequest check = ExitOf(nodes[first]);
+  check.mutable_options()->set_validate_only(true);
+  EXPECT_FALSE(Placement().nodes(0).has_witness());
+  EXPECT_TRUE(Do(check)->is_ok());
+  EXPECT_TRUE(Placement().nodes(0).has_witness());
+  EXPECT_EQ(Sync(first).revoked_tokens_size(), 0);
+  check.set_has_exited(false);
+  EXPECT_EQ(Do(check)->reason(), ErrorReason::INVALID_REQUEST);
+}
+
+TEST_F(PlacementRulesTest, ANodeWhosePartitionsLookIdleGetsAtMostTwiceItsShare) {
+  Set(kLevellingByLoad, "true");
+  Set(kMovesPerHour, "3600");
+  nodes[first].set_capacity(2);
+  const int32_t unreachable = ArriveIn("", 0.5);
+  for (int round = 0; round < 30; ++round) {
+    const std::vector<v1::PartitionOwner> owners = Owners();
+    for (int32_t index = 0; index < kShards; ++index) {
+      rates[index] = owners[index].broker_id() == unreachable ? 0 : 100;
+    }
+    Serve(seconds(10));
+    EXPECT_LE(Held(unreachable), 2);
+  }
+  EXPECT_EQ(Held(unreachable), 2);
+}
+
+TEST_F(PlacementRulesTest, StandbysAreLevelledWhenANodeJoins) {
+  Set(kStandby, "true");
+  Progress(first).set_accepts_standbys(true);
+  const int32_t second = ArriveIn("");
+  Serve(kLease);
+  const int32_t third = ArriveIn("");
+  Serve(kLease);
+  EXPECT_THAT((std::array{StandbyCount(first), StandbyCount(second), StandbyCount(third)}),
+              testing::Each(2));
+}
+
+TEST_F(PlacementRulesTest, FailedStandbysDoNotProveANodeThatOpensNothing) {
+  Set(kStandby, "true");
+  Progress(first).set_accepts_standbys(true);
+  const int32_t second = ArriveIn("");
+  Serve(kLease);
+  for (const int32_t id : {first, second}) {
+    *Progress(id).mutable_declined() = Sync(id).standby();
+    Sync(id);
+    Progress(id).clear_declined();
+  }
+  Serve(kLease);
+  EXPECT_FALSE(Sync(ArriveIn("")).is_proven());
 }
 
 TEST_F(PlacementRulesTest, ANodeOfAnEarlierReleaseIsNoStandby) {

@@ -151,6 +151,34 @@ TEST_F(ServiceFailuresTest, APoisonousPartitionIsParkedUntilAnOperatorReleasesIt
   EXPECT_EQ(Owner(0).state(), v1::PartitionOwner::STATE_OPEN);
 }
 
+TEST_F(ServiceFailuresTest, TheControllersParkingSurvivesAFailoverAndEndsUnlessAnOperatorKeepsIt) {
+  Arrive();
+  PoisonUntilParked();
+  controller().Deactivate();
+  Activate();
+  Settle(std::chrono::seconds(110));
+  EXPECT_THAT(Service().parked_by_controller().indexes(), testing::ElementsAre(0));
+  Settle(std::chrono::seconds(10));
+  EXPECT_EQ(Owner(0).state(), v1::PartitionOwner::STATE_OPEN);
+  PoisonUntilParked();
+  EXPECT_EQ(EditParked(v1::CONFIG_OPERATION_APPEND, "0"), 0);
+  Settle(std::chrono::seconds(250));
+  EXPECT_THAT(Service().parked_by_operator().indexes(), testing::ElementsAre(0));
+}
+
+TEST_F(ServiceFailuresTest, ANodeThatStopsBecauseItHasFailedCrashesOnce) {
+  const int32_t second = Arrive();
+  Settle();
+  Progress(second).set_is_stopping(true);
+  Progress(second).set_has_failed(true);
+  Settle();
+  EXPECT_EQ(Held(first), kShards);
+  EXPECT_EQ(Service().crash_count(), 1);
+  nodes.erase(second);
+  Settle(2 * kLease);
+  EXPECT_EQ(Service().crash_count(), 1);
+}
+
 TEST_F(ServiceFailuresTest, AnOperatorsParkingSurvivesAFailover) {
   for (const char* bad : {"x", "-1", "01", "1,,2", "10000"}) {
     EXPECT_NE(EditParked(v1::CONFIG_OPERATION_APPEND, bad), 0) << bad;

@@ -1,0 +1,17 @@
+#pragma once
+
+#include <set>
+#include <vector>
+
+#include "server/shards/node_reports.h"
+
+namespace kvorum::shards {
+
+// Returns the changes of the configs parked.partitions and parked.by.controller that add the
+// partitions which `held_back` parks, and remove those which the controller no longer parks. `kept`
+// are those that an operator has just parked too, so they stay (metadata rule X13).
+std::vector<v1::MetadataRecord> UpdateParking(const MetadataImage& image, const Topic& topic,
+                                              const HeldBackPartitions& held_back,
+                                              const std::set<int32_t>& kept);
+
+}  // namespace kvorum::shards
