@@ -99,7 +99,10 @@ class WitnessTest(Scenario):
 
     def test_a_witness_of_another_cluster_reports_nothing(self) -> None:
         """Equal ids and epochs are likely in two new clusters, so such a report could end a running node's lease."""
-        witness = start_witness(self.enterContext(Quorum(self.quorum.bin_dir, size=1)), self.path)
+        other = Quorum(self.quorum.bin_dir, size=1)
+        self.addCleanup(other.close)
+        other.init("--cluster-id", "other")
+        witness = start_witness(other, self.path)
         a = self.fleet.add(LANGUAGE, SHORT_LEASE_S, traits="ephemeral", witness=self.path)
         self.fleet.create_shards(1)
         self.fleet.await_shares(a, count=1)

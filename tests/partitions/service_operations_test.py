@@ -45,6 +45,11 @@ class ServiceOperationsTest(unittest.TestCase):
             self.start("a", "[::]:80")
         self.assertIn("These nodes of topic carts give routers a wildcard address: a ([::]:80).", self.problems())
 
+    def test_an_exit_in_a_callback_counts_as_a_crash(self) -> None:
+        with self.assertRaises(SystemExit):
+            kvorum.Node(self.client, address="localhost:1", topics=["carts"], on_gained=lambda _: sys.exit(3)).run()
+        wait_for(lambda: 'kvorum_service_crashes_total{topic="carts"} 1' in self.quorum.metrics_page(1))
+
     def test_partitions_are_parked_released_and_moved(self) -> None:
         a, b = self.start("a"), self.start("b")
         self.quorum.ctl("partition", "park", "carts", "1,2")

@@ -13,7 +13,8 @@ kvorum_optimize(kvorum_sim)
 add_dependencies(tested kvorum_sim)
 
 kvorum_test(sim_service_failures_test LABEL sim DEPS kvorum_controller
-            SOURCES failures/failure_cases_test.cc failures/service_process.cc failures/service_world.cc
+            SOURCES failures/all_mechanisms_test.cc failures/failure_cases_test.cc
+                    failures/service_process.cc failures/service_world.cc
                     ${PROJECT_SOURCE_DIR}/client/cpp/src/lease_state.cc
                     ${PROJECT_SOURCE_DIR}/client/cpp/src/partition_table.cc)
 target_include_directories(sim_service_failures_test PRIVATE ${PROJECT_SOURCE_DIR}/client/cpp/include)

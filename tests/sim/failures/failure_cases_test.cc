@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 
 #include "tests/sim/failures/service_world.h"
 
@@ -18,11 +17,6 @@ constexpr int kShardCount = 60;
 constexpr int32_t kPoisonousShard = 7;
 constexpr std::array kLevellingDelays = {0, 30};
 constexpr Release kFixedRelease{.version = 99};
-
-uint64_t SeedCount() {
-  const char* text = std::getenv("KVORUM_SEEDS");  // NOLINT(concurrency-mt-unsafe)
-  return text == nullptr ? 1 : std::strtoull(text, nullptr, 10);
-}
 
 void ExpectFixToRollOut(ServiceWorld& world) {
   world.Mark();
@@ -105,6 +99,11 @@ TEST(ServiceFailuresTest, AShardKillsItsNodeWhileItOpens) {
 TEST(ServiceFailuresTest, AShardKillsItsNodeThreeSecondsLater) {
   ExpectFigures({3.6, 29, 7},
                 [](ServiceWorld& world) { PoisonShard(world, Release::kServingKills); });
+}
+
+TEST(ServiceFailuresTest, AShardMakesItsNodeFailAndStop) {
+  ExpectFigures({2.3, 18, 9},
+                [](ServiceWorld& world) { PoisonShard(world, Release::kLoadEndsNode); });
 }
 
 TEST(ServiceFailuresTest, AReleaseCannotLoad) {

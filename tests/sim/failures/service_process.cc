@@ -51,6 +51,22 @@ void ServiceProcess::Crash() {
     return;
   }
   Exit();
+  ReportExit();
+  Restart();
+}
+
+void ServiceProcess::ReportExit() {
+  if (!world_.mechanisms_.has_witnesses || epoch_ < 0) {
+    return;
+  }
+  v1::ClaimPartitionsRequest report;
+  report.set_broker_id(id_);
+  report.set_broker_epoch(epoch_);
+  report.set_has_exited(true);
+  Send(report, [](const auto& /*reply*/) {});
+}
+
+void ServiceProcess::Restart() {
   ++world_.crashes_;
   pod_.backoff = world_.now_.now - start_ > std::chrono::minutes(10) ? 0 : pod_.backoff;
   const double pause = pod_.pause > 0 ? pod_.pause : pod_.backoff + world_.Draw(1, 2);
@@ -94,6 +110,9 @@ void ServiceProcess::StepAfter(Duration pause) {
 void ServiceProcess::Step() {
   if (lease_.HasLeft(Time()) || (lease_.is_stopping() && epoch_ < 0)) {
     Exit();
+    if (has_failed_) {
+      Restart();
+    }
     return;
   }
   is_due_ = false;
@@ -104,7 +123,21 @@ void ServiceProcess::Step() {
   }
   renewal.request.set_broker_id(id_);
   renewal.request.set_broker_epoch(epoch_);
+  renewal.request.mutable_progress()->set_has_failed(has_failed_);
+  if (world_.mechanisms_.levels_by_load) {
+    AddLoads(renewal.request);
+  }
   Send(renewal.request, [this, renewal](const auto& reply) { OnRenewed(renewal, reply); });
+}
+
+// The shards' rates are 1 to 5 per second.
+void ServiceProcess::AddLoads(v1::ClaimPartitionsRequest& request) const {
+  v1::LoadReport& load = *request.mutable_load();
+  load.set_clock_ms(Time() / std::chrono::milliseconds(1));
+  for (const Claim* claim : world_.committed_->claims().OfLease(BrokerEpoch(epoch_))) {
+    load.add_tokens(claim->token);
+    load.add_totals(static_cast<double>(load.clock_ms() * (1 + claim->partition % 5)) / 1'000);
+  }
 }
 
 void ServiceProcess::Register() {
@@ -195,6 +228,10 @@ void ServiceProcess::Load(const Table::Group& group, const Table::Task& task) {
   Later(Seconds(fails ? 0 : 1.5), [this, group, task, fails] {
     if (Has(Release::kLoadKills, task.shard.partition)) {
       Crash();
+    } else if (Has(Release::kLoadEndsNode, task.shard.partition)) {
+      has_failed_ = true;
+      lease_.Leave(Time());
+      Finish(group, task, /*has_succeeded=*/false);
     } else if (fails || task.step == Table::kPrepare) {
       Finish(group, task, !fails);
     } else if (table_.AbandonIfEnded(task, Time())) {
@@ -218,7 +255,12 @@ void ServiceProcess::Open(const Table::Task& task) {
       world_.NoteService(shard);
     }
     if (Has(Release::kServingKills, shard)) {
-      Later(Seconds(3), [this, shard] { Serves(shard) ? Crash() : void(); });
+      Later(Seconds(release_.serving_time), [this, shard, token = task.token] {
+        const auto grant = table_.Find(kServiceTopic, shard, Time());
+        if (grant.has_value() && grant->token == token) {
+          Crash();
+        }
+      });
     }
   });
 }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 #include "server/metadata/configs/config_keys.h"
@@ -23,9 +24,16 @@ double ToSeconds(Duration time) { return std::chrono::duration<double>(time).cou
 
 }  // namespace
 
-ServiceWorld::ServiceWorld(int pod_count, int shard_count, int levelling_delay_s, uint64_t seed)
+uint64_t SeedCount(uint64_t usual) {
+  const char* text = std::getenv("KVORUM_SEEDS");  // NOLINT(concurrency-mt-unsafe)
+  return text == nullptr ? usual : std::strtoull(text, nullptr, 10);
+}
+
+ServiceWorld::ServiceWorld(int pod_count, int shard_count, int levelling_delay_s, uint64_t seed,
+                           Mechanisms mechanisms)
     : pod_count_(pod_count),
       shard_count_(shard_count),
+      mechanisms_(mechanisms),
       random_(seed),
       committed_(MetadataDelta(*MetadataImage::Empty()).Apply({Offset(1), Epoch(1), 0})),
       controller_(QuietControllerConfig(), /*generation=*/1, *this, random_.Fork()),
@@ -41,6 +49,12 @@ ServiceWorld::ServiceWorld(int pod_count, int shard_count, int levelling_delay_s
   topic.set_partition_count(shard_count);
   topic.add_configs()->set_name(kLevellingDelay);
   topic.mutable_configs(0)->set_value(std::to_string(levelling_delay_s * 1'000));
+  for (const auto& [name, is_on] : {std::pair<const char*, bool>(kStandby, mechanisms.has_standbys),
+                                    {kLevellingByLoad, mechanisms.levels_by_load}}) {
+    auto& config = *topic.add_configs();
+    config.set_name(name);
+    config.set_value(is_on ? "true" : "false");
+  }
   controller_.HandleCommand(now_, request, {}, [](const auto& /*reply*/) {});
   Commit();
   for (int32_t shard = 0; shard < shard_count; ++shard) {
@@ -117,6 +131,16 @@ v1::DataPlaneStatus ServiceWorld::Status() const {
   return status;
 }
 
+v1::TopicPlacement ServiceWorld::Placement() const {
+  return DescribePlacement(*committed_, *controller_.shard_reports(),
+                           *committed_->topics().Find(kServiceTopic));
+}
+
+v1::PartitionOwner ServiceWorld::Owner(int32_t shard) const {
+  return DescribeOwner(*committed_, *controller_.shard_reports(),
+                       *committed_->topics().Find(kServiceTopic), shard);
+}
+
 // --- pods ---
 
 bool ServicePod::IsProven() const { return process != nullptr && process->IsProven(); }
@@ -138,13 +162,14 @@ void ServiceWorld::StartProcess(ServicePod& pod) {
   running_.push_back(pod.process);
 }
 
-void ServiceWorld::StartService() {
+const std::vector<ServicePod*>& ServiceWorld::StartService() {
   for (int i = 0; i < pod_count_; ++i) {
     AddPod({});
   }
   Run(Draw(320, 323));
   std::rotate(pods_.begin(), pods_.begin() + random_.Between(0, pod_count_ - 1), pods_.end());
   Mark();
+  return pods_;
 }
 
 void ServiceWorld::RollOut(const Release& release) {

@@ -21,9 +21,19 @@ inline Duration Seconds(double count) {
   return std::chrono::duration_cast<Duration>(std::chrono::duration<double>(count));
 }
 
+// Returns KVORUM_SEEDS, or `usual` if that is not set.
+uint64_t SeedCount(uint64_t usual = 1);
+
 // One release of the application. It loads a shard in 1.5 s, and 16 shards at once.
 struct Release {
-  enum Fault : uint8_t { kNone, kLoadFails, kLoadKills, kOpeningKills, kServingKills };
+  enum Fault : uint8_t {
+    kNone,
+    kLoadFails,
+    kLoadKills,
+    kOpeningKills,
+    kServingKills,
+    kLoadEndsNode
+  };
 
   int version = 0;
   Fault fault = kNone;
@@ -31,6 +41,14 @@ struct Release {
   // If these are set, each process crashes after a time between them, in seconds.
   double shortest_life = 0;
   double longest_life = 0;
+  double serving_time = 3;  // until kServingKills strikes, in seconds
+};
+
+// The optional mechanisms of a service.
+struct Mechanisms {
+  bool has_witnesses = false;
+  bool has_standbys = false;
+  bool levels_by_load = false;
 };
 
 class ServiceWorld;
@@ -71,6 +89,9 @@ class ServiceProcess {
   // Runs `action` and then the callbacks that are due, unless the process has ended.
   void Later(Duration delay, const std::function<void()>& action);
   void Exit();
+  void Restart();
+  void ReportExit();
+  void AddLoads(v1::ClaimPartitionsRequest& request) const;
   void Wake();
   void StepAfter(Duration pause);
   void Step();
@@ -98,6 +119,7 @@ class ServiceProcess {
   std::map<Table::Group, int> busy_slots_;
   std::set<int32_t> open_;
   bool is_running_ = true;
+  bool has_failed_ = false;
   bool is_cut_ = false;
   bool is_calling_ = false;
   bool is_due_ = false;
@@ -115,7 +137,8 @@ class ServiceWorld : private controller::LogAppender {
     int loads = 0;
   };
 
-  ServiceWorld(int pod_count, int shard_count, int levelling_delay_s, uint64_t seed);
+  ServiceWorld(int pod_count, int shard_count, int levelling_delay_s, uint64_t seed,
+               Mechanisms mechanisms = {});
 
   void Run(double seconds);
   // Returns false if `condition` is still false after that time.
@@ -124,7 +147,7 @@ class ServiceWorld : private controller::LogAppender {
   double Draw(double low, double high);
 
   // Starts the pods, and runs until their lives no longer count for a probation.
-  void StartService();
+  const std::vector<ServicePod*>& StartService();
   // Replaces the pods with a surge of one, and a readiness probe every 2 s.
   void RollOut(const Release& release);
   bool IsRolledOut() const { return is_rolled_out_ && unserved_since_.empty(); }
@@ -136,6 +159,8 @@ class ServiceWorld : private controller::LogAppender {
   // The sound shards that the controller has parked at some time.
   const std::set<int32_t>& parked_sound_shards() const { return parked_sound_; }
   v1::DataPlaneStatus Status() const;
+  v1::TopicPlacement Placement() const;
+  v1::PartitionOwner Owner(int32_t shard) const;
   const std::string& log() const { return log_; }
 
   std::optional<int32_t> poisonous;
@@ -156,6 +181,7 @@ class ServiceWorld : private controller::LogAppender {
 
   const int pod_count_;
   const int shard_count_;
+  const Mechanisms mechanisms_;
   Random random_;
   Now now_{TimePoint(std::chrono::seconds(1'000)), 5'000'000};
   std::multimap<TimePoint, std::function<void()>> events_;

@@ -4,12 +4,14 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
 
 #include "tests/sim/placement/placement_world.h"
 
 namespace kvorum::sim {
 namespace {
 
+constexpr std::array kSkewNames = {"log-normal", "Zipf", "equal"};
 constexpr Duration kWarmUp = std::chrono::minutes(30);
 
 // Returns the means of one hour's figures over `seed_count` seeds.
@@ -17,14 +19,14 @@ PlacementWorld::Figures MeasurePlacement(PlacementSetup setup, int seed_count) {
   PlacementWorld::Figures mean;
   for (setup.seed = 1; setup.seed <= static_cast<uint64_t>(seed_count); ++setup.seed) {
     PlacementWorld world(setup);
-    world.Run(setup.levels_by_load ? kWarmUp : std::chrono::minutes(1));
-    const PlacementWorld::Figures figures =
-        world.Run(std::chrono::minutes(setup.levels_by_load ? 60 : 1));
+    const bool is_long = setup.levels_by_load || setup.swing > 0;
+    world.Run(is_long ? kWarmUp : std::chrono::minutes(1));
+    const PlacementWorld::Figures figures = world.Run(std::chrono::minutes(is_long ? 60 : 1));
     mean.peak_use += figures.peak_use / seed_count;
     mean.lower_bound += figures.lower_bound / seed_count;
     mean.moved_percent += figures.moved_percent / seed_count;
     mean.longest_round_ms = std::max(mean.longest_round_ms, figures.longest_round_ms);
-    if (setup.drift == 0) {
+    if (setup.drift == 0 && setup.swing == 0) {
       world.FailOver();
       EXPECT_EQ(world.Run(std::chrono::minutes(1)).moved_percent, 0) << "seed " << setup.seed;
       // The first estimates are noisy, but must not move more than later ones may.
@@ -34,8 +36,7 @@ PlacementWorld::Figures MeasurePlacement(PlacementSetup setup, int seed_count) {
   fmt::print(
       "{} on {}, {}, drift {}, by {}: peak {:.2f}, lower bound {:.2f}, {:.1f}% moved, longest "
       "round {:.1f} ms\n",
-      setup.partition_count, setup.node_count,
-      setup.skew == PlacementSetup::kZipf ? "Zipf" : "log-normal", setup.drift,
+      setup.partition_count, setup.node_count, kSkewNames.at(setup.skew), setup.drift,
       setup.levels_by_load ? "load" : "count", mean.peak_use, mean.lower_bound, mean.moved_percent,
       mean.longest_round_ms);
   return mean;
@@ -56,6 +57,32 @@ void ExpectEvenLoad(int partition_count, int node_count, double allowance, int s
 }
 
 TEST(PlacementTest, SixtyPartitionsOnFourNodes) { ExpectEvenLoad(60, 4, 1.15, 3); }
+
+void ExpectFewMovesForSwings(int partition_count, int node_count, int seed_count) {
+  for (const auto skew : {PlacementSetup::kEqual, PlacementSetup::kLogNormal}) {
+    PlacementSetup setup{partition_count, node_count, skew, /*drift=*/0};
+    setup.swing = 0.3;
+    const PlacementWorld::Figures by_load = MeasurePlacement(setup, seed_count);
+    EXPECT_LE(by_load.moved_percent, 10);
+    setup.levels_by_load = false;
+    // With equal rates, no placement is better than the one by count.
+    EXPECT_LE(by_load.peak_use, MeasurePlacement(setup, seed_count).peak_use + 0.005);
+  }
+}
+
+TEST(PlacementTest, SwingsOfAMinuteMoveLittle) { ExpectFewMovesForSwings(60, 4, 3); }
+
+TEST(PlacementTest, TheUnitOfLoadDoesNotMatter) {
+  PlacementSetup setup{60, 4};
+  const double peak_use = MeasurePlacement(setup, 1).peak_use;
+  setup.unit = 1.0 / (1 << 20);
+  EXPECT_EQ(MeasurePlacement(setup, 1).peak_use, peak_use);
+}
+
+TEST(LargePlacementTest, SwingsOfAMinuteMoveLittle) {
+  ExpectFewMovesForSwings(60, 4, 30);
+  ExpectFewMovesForSwings(1'000, 50, 1);
+}
 
 TEST(LargePlacementTest, SixtyPartitionsOnFourNodes) { ExpectEvenLoad(60, 4, 1.15, 30); }
 

@@ -40,11 +40,14 @@ PlacementWorld::PlacementWorld(const PlacementSetup& setup)
     : setup_(setup),
       random_(setup.seed),
       committed_(MetadataDelta(*MetadataImage::Empty()).Apply({Offset(1), Epoch(1), 0})),
-      controller_(PlacementConfig(), /*generation=*/1, *this, random_.Fork()) {
+      controller_(PlacementConfig(), /*generation=*/1, *this, random_.Fork()),
+      swings_(setup.partition_count, 1),
+      swing_random_(setup.seed + 1'000) {
   for (int rank = 1; rank <= setup.partition_count; ++rank) {
     rates_.push_back(setup.skew == PlacementSetup::kLogNormal
                          ? 100 * std::exp(DrawNormal())
                          : 100 * std::sqrt(1.0 * setup.partition_count / rank));
+    rates_.back() = setup.skew == PlacementSetup::kEqual ? 100 : rates_.back();
     std::swap(rates_.back(), rates_[random_.Below(rates_.size())]);
   }
   controller_.Activate(now_, Epoch(1), committed_);
@@ -141,7 +144,7 @@ bool PlacementWorld::Renew(Node& node) {
   for (const auto& [token, index] : node.partitions) {
     node.request.add_held_tokens(token);
     load.add_tokens(token);
-    load.add_totals(node.totals[token]);
+    load.add_totals(setup_.unit * node.totals[token]);
   }
   const auto response = std::get<v1::ClaimPartitionsResponse>(Call(node.request));
   for (const v1::PartitionClaim& claim : response.granted()) {
@@ -160,11 +163,21 @@ bool PlacementWorld::Renew(Node& node) {
 
 // --- time ---
 
+void PlacementWorld::Swing() {
+  for (size_t index = 0; index < rates_.size(); ++index) {
+    const double swing = swing_random_.Below(2) == 0 ? 1 - setup_.swing : 1 + setup_.swing;
+    rates_[index] *= swing / std::exchange(swings_[index], swing);
+  }
+}
+
 void PlacementWorld::Step() {
   constexpr int kCallsPerMove = 6;
   now_.now += std::chrono::seconds(kStepSeconds);
   for (double& rate : rates_) {
     rate *= std::exp(setup_.drift * std::sqrt(kStepSeconds / 3'600.0) * DrawNormal());
+  }
+  if (now_.now.time_since_epoch() % std::chrono::minutes(1) == Duration::zero()) {
+    Swing();
   }
   const std::clock_t start = std::clock();
   controller_.HandleTimer(now_);

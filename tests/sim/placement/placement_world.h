@@ -10,13 +10,15 @@
 namespace kvorum::sim {
 
 struct PlacementSetup {
-  enum Skew : uint8_t { kLogNormal, kZipf };
+  enum Skew : uint8_t { kLogNormal, kZipf, kEqual };
 
   int partition_count = 0;
   int node_count = 0;  // their capacities are 1, 2 and 4 in turn
   Skew skew = kLogNormal;
   double drift = 0.3;  // the standard deviation of the logarithm of a rate after one hour
   bool levels_by_load = true;
+  double swing = 0;  // each minute, each rate is this part higher or lower, at random
+  double unit = 1;   // multiplies the reported loads
   uint64_t seed = 1;
 };
 
@@ -57,6 +59,7 @@ class PlacementWorld : private controller::LogAppender {
   double RateOfUnitCapacity() const;
   // Returns true if the node has more to report.
   bool Renew(Node& node);
+  void Swing();
   void Step();
 
   const PlacementSetup setup_;
@@ -66,6 +69,8 @@ class PlacementWorld : private controller::LogAppender {
   std::shared_ptr<const MetadataImage> committed_;
   controller::ActiveController controller_;
   std::vector<double> rates_;
+  std::vector<double> swings_;  // the factors that `rates_` include
+  Random swing_random_;         // so that moves do not change the swings
   std::vector<Node> nodes_;
   Figures figures_;  // its first two members are sums until Run returns
 };

@@ -18,6 +18,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
+import kvorum.v1.Quorum.DescribeQuorumRequest;
 import org.junit.Before;
 import org.junit.Rule;
 import org.junit.Test;
@@ -86,6 +87,8 @@ public class NodeLifecycleTest {
   public void exitInOnGainedStillClosesTheOtherPartitions() throws Exception {
     assertEquals(List.of("lost 0", "lost 1"), runUntilExit("onGained"));
     assertFalse(cluster.run("kvorumctl broker list").contains("localhost"));
+    var status = cluster.client.describeQuorum(DescribeQuorumRequest.getDefaultInstance());
+    assertEquals(1, status.getDataPlane().getServices(0).getCrashCount());
   }
 
   @Test
