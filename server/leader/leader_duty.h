@@ -12,7 +12,7 @@ namespace kvorum::controller {
 
 // A job of the leader that keeps soft state, follows the commands and has timers, such as the
 // expiry of sessions. ActiveController calls all its duties in a fixed order, and only while the
-// plan is started. A duty appends its own records through the Plan, and no duty is told of those.
+// plan is started. A duty appends its own records through the Plan, and the hooks do not see those.
 // Loop thread only.
 class LeaderDuty {
  public:

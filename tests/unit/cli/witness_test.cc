@@ -106,7 +106,7 @@ TEST_F(WitnessTest, ALinkAnnouncesItsLastEpochToTheNextWitness) {
   ::usleep(1'000'000);  // the link's pause between two attempts
   link.Maintain();
   link.Close();
-  EXPECT_THAT(Exits(), 
+  EXPECT_THAT(Exits(),
               ElementsAre(WitnessedLease{2, 20, milliseconds(3000), FingerprintOfCluster("west")}));
   EXPECT_THAT(warnings_, ElementsAre(HasSubstr("cannot reach the witness")));
 }
