@@ -57,16 +57,6 @@ endfunction()
 function(kvorum_background_test name label)
   add_test(NAME ${name} COMMAND nice ${ARGN})
   set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 3600 COST 200 RESOURCE_LOCK background)
-  kvorum_extended_tests(${name})
-endfunction()
-
-# kvorum_extended_tests([names...]): leaves these tests, or all of the calling folder, out of the default run of
-# tests/run.sh. They need further tools, compute much or depend on speed.
-function(kvorum_extended_tests)
-  if(NOT ARGN)
-    get_directory_property(ARGN TESTS)
-  endif()
-  set_property(TEST ${ARGN} APPEND PROPERTY LABELS extended)
 endfunction()
 
 set(TEST_FOLDERS support unit protocol scenario sim storage integration locks brokers contract store partitions proxies manual isolation kafka trouble page released deploy bench fuzz shell tools)

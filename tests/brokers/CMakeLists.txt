@@ -33,4 +33,3 @@ if(NOT KVORUM_SANITIZE)  # it tests no C++
   brokers_test(python_pypi_test python_pypi_test.py ${CMAKE_CURRENT_BINARY_DIR}/pip)
   set_tests_properties(python_pypi_test PROPERTIES LABELS slow)
 endif()
-kvorum_extended_tests(broker_node_test python_package_test)

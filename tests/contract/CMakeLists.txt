@@ -16,7 +16,6 @@ foreach(table failures conditions)
     contract_test(${table} go ${PROJECT_SOURCE_DIR}/tests/go/with_go.sh)
     set_tests_properties(${table}_java_test PROPERTIES FIXTURES_REQUIRED java)
     set_tests_properties(${table}_go_test PROPERTIES FIXTURES_REQUIRED go)
-    kvorum_extended_tests(${table}_java_test ${table}_go_test)
   endif()
 endforeach()
 

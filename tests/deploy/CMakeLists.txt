@@ -37,4 +37,3 @@ if(NOT KVORUM_SANITIZE AND NOT KVORUM_MUTANTS)
   set_tests_properties(image_test compose_containers_test compose_kafka_test compose_switch_test
                        PROPERTIES TIMEOUT 1200 RUN_SERIAL TRUE)
 endif()
-kvorum_extended_tests()

@@ -15,7 +15,6 @@ go_test(node_witness_go_test partitions/node_witness_test.py go)
 go_test(claim_replay_go_test partitions/claim_replay_test.py go)
 set_property(TEST claim_replay_go_test APPEND PROPERTY FIXTURES_REQUIRED transcripts)
 kvorum_long_tests(go_build)
-kvorum_extended_tests()
 
 go_test(go_module_test go/module_test.py)
 set_tests_properties(go_module_test PROPERTIES LABELS slow)

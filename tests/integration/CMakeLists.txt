@@ -75,5 +75,3 @@ foreach(test integration_test bad_input_test failover_time_test torture_test)
   add_dependencies(${test} kvorumd kvorumctl demo_broker kvorum_wall_clock)
 endforeach()
 kvorum_long_tests(manual_test secured_short_test)
-kvorum_extended_tests(failover_time_test PowerLossTortureShort SnapshotTortureShort manual_test secured_manual_test
-                      kafka_manual_test auto_join_test filling_disk_test)

@@ -6,4 +6,3 @@ if(NOT KVORUM_SANITIZE)  # the sanitizers need more address space than the cap a
                                              ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   set_tests_properties(noisy_neighbour_test PROPERTIES LABELS slow TIMEOUT 1200 RUN_SERIAL TRUE)
 endif()
-kvorum_extended_tests()

@@ -113,8 +113,5 @@ set_tests_properties(kafka_class_archive PROPERTIES LABELS kafka TIMEOUT 900 COS
 add_test(NAME kafka_reference_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/reference_test.py)
 set_tests_properties(kafka_reference_test PROPERTIES LABELS unit)
 
-get_directory_property(extended TESTS)
-list(REMOVE_ITEM extended kafka_drop_in_run kafka_class_archive)
-kvorum_extended_tests(${extended})
 
 add_subdirectory(codec)

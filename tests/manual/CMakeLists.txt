@@ -2,4 +2,3 @@
 kvorum_script_test(tutorial_test tutorial_test.py)
 kvorum_script_test(api_page_test tutorial_test.py docs/reference/api.md)
 set_tests_properties(tutorial_test api_page_test PROPERTIES SKIP_RETURN_CODE 77)
-kvorum_extended_tests()

@@ -10,4 +10,3 @@ set_tests_properties(page_test PROPERTIES LABELS integration TIMEOUT 1200 SKIP_R
                                           SKIP_REGULAR_EXPRESSION "^skipped: ")
 kvorum_long_tests(page_test)
 set_tests_properties(page_test PROPERTIES PROCESSORS 2)  # a browser, controllers and a fleet of brokers
-kvorum_extended_tests()

@@ -3,4 +3,3 @@ foreach(test files commands completion entries import partitions scripting)
   set_tests_properties(shell_${test}_test PROPERTIES LABELS integration TIMEOUT 1200 ENVIRONMENT
                        "BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 endforeach()
-kvorum_extended_tests()

@@ -15,7 +15,6 @@ if(NOT KVORUM_SANITIZE)  # the first test covers the controller
   store_test(go ${PROJECT_SOURCE_DIR}/tests/go/with_go.sh)
   set_tests_properties(store_java_test PROPERTIES FIXTURES_REQUIRED java)
   set_tests_properties(store_go_test PROPERTIES FIXTURES_REQUIRED go)
-  kvorum_extended_tests(store_java_test store_go_test)
 
   foreach(name python_store_test python_batching_test)
     add_test(NAME ${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})

@@ -5,4 +5,3 @@ foreach(test dev_cluster_test broker_check_test)
 endforeach()
 kvorum_long_tests(broker_check_test)
 set_tests_properties(broker_check_test PROPERTIES PROCESSORS 2)  # it runs all its checks at once
-kvorum_extended_tests()

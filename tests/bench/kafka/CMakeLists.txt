@@ -6,4 +6,3 @@ file(GENERATE OUTPUT ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/kafka_bench
 
 add_test(NAME kafka_bench_report_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/report_test.py)
 set_tests_properties(kafka_bench_report_test PROPERTIES LABELS unit)
-kvorum_extended_tests()

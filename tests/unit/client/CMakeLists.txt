@@ -4,5 +4,4 @@ if(TARGET client_unit_test)
   add_test(NAME install_consumer_test
            COMMAND ${CMAKE_SOURCE_DIR}/tests/tools/install_consumer_test.sh ${CMAKE_BINARY_DIR})
   set_tests_properties(install_consumer_test PROPERTIES LABELS integration TIMEOUT 1200)
-  kvorum_extended_tests(install_consumer_test)
 endif()
