@@ -260,10 +260,6 @@ void Node::HandleReadBarrier(Now now, const v1::ReadBarrierRequest& request,
   requests_.renewals().AnswerBarrier(now, request, std::move(done));
 }
 
-void Node::NoteDisk(Now now, const ReplicaKey& replica, raft::DiskState disk) {
-  peers_.NoteDisk(now.now, replica, disk);
-}
-
 // --- from the publish loop ---
 
 void Node::HandleReadCommitted(Now, OffsetAndEpoch from, size_t max_bytes,

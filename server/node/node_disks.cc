@@ -20,6 +20,10 @@ bool Node::is_read_only() const {
   return core_.is_leader() && !disk_space_.CheckGrowth(config_.raft.self, core_.voters()).ok();
 }
 
+void Node::NoteDisk(Now now, const ReplicaKey& replica, raft::DiskState disk) {
+  peers_.NoteDisk(now.now, replica, disk);
+}
+
 void Node::MaybeMeasureDisk(Now now) {
   if (now.now < disk_space_.NextCheck() || serving_state_.is_draining()) {
     return;
