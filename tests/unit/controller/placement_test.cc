@@ -185,7 +185,8 @@ TEST_F(PlacementRulesTest, AWitnessEndsALeaseButNotThatOfTheNextOwner) {
   Serve(2 * kLease);
   const int32_t fourth = ArriveIn("");
   Kill(third);  // it had served them for a lease
-  EXPECT_EQ(Sync(fourth).granted_size(), kShards / 2) << "after three crashes, it tries half";
+  // Three partitions were in all three crashes. It tries two of those, and gets all the others.
+  EXPECT_EQ(Sync(fourth).granted_size(), kShards - 1);
 }
 
 TEST_F(PlacementRulesTest, ADelayedRenewalDoesNotWithdrawAWitnessedCrash) {
