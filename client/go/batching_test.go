@@ -310,10 +310,10 @@ func TestATimeoutRetiresThePipelineAndAnIdleOneIsClosed(t *testing.T) {
 	client := busyClient(t, s, Config{})
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	// These writes keep the hung pipeline from being idle.
+	// These writes keep the hung pipeline from being idle, until a new one answers.
 	for ; ctx.Err() == nil; time.Sleep(pipelineIdleTime / 10) {
 		go func() {
-			if _, err := client.Put(ctx, "a", nil); err == nil {
+			if version, _ := client.Put(ctx, "a", nil); version == 2 {
 				stop()
 			}
 		}()
