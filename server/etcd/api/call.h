@@ -1,0 +1,97 @@
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+
+// The interface between the gateway, which speaks gRPC and JSON, and the front, which implements
+// etcd's semantics. Messages cross it as serialized protobuf. Both sides run on the etcd loop.
+namespace kvorum::etcd {
+
+// The methods that the front serves. The gateway refuses all others.
+enum class Method {
+  kRange,
+  kRangeStream,
+  kPut,
+  kDeleteRange,
+  kTxn,
+  kCompact,
+  kWatch,
+  kLeaseGrant,
+  kLeaseRevoke,
+  kLeaseKeepAlive,
+  kLeaseTimeToLive,
+  kLeaseLeases,
+  kMemberList,
+  kAlarm,
+  kStatus,
+  kDefragment,
+  kSnapshot,
+  kAuthStatus,
+  kAuthenticate,
+  kLock,
+  kUnlock,
+  kCampaign,
+  kProclaim,
+  kLeader,
+  kObserve,
+  kResign,
+  // A linearizable read of nothing, which needs no tenant. Its request and response are empty.
+  kHealth,
+};
+
+struct CallHead {
+  Method method = Method::kHealth;
+  std::string token;             // empty if the call has none
+  std::string principal;         // of the client's certificate; empty if there is none
+  std::string address;           // the client's host, without the port
+  bool requires_leader = false;  // the call has the header "hasleader"
+};
+
+// The response side of one call. Its functions never call the Call before they return.
+class CallSink {
+ public:
+  virtual ~CallSink() = default;
+
+  // Queues a response, even if the sink is not writable.
+  virtual void Send(std::string message) = 0;
+  // Announces a RangeResponse of `size` bytes, which then arrives through SendPart.
+  virtual void BeginMessage(size_t size) = 0;
+  // Queues the next part, which is itself a serialized RangeResponse. The parts hold the header,
+  // then the keys, and then the remaining fields. The message ends when `size` bytes have arrived.
+  virtual void SendPart(std::string part) = 0;
+  // Returns false while too many bytes are unsent. Call::OnWritable follows when they have drained.
+  virtual bool IsWritable() const = 0;
+  // Ends the call after the queued responses. An error inside a message resets the stream.
+  // Afterwards neither side calls the other.
+  virtual void Finish(const absl::Status& status) = 0;
+};
+
+// The request side of one call. Any of its functions may use the sink, and may finish the call.
+class Call {
+ public:
+  virtual ~Call() = default;
+
+  // Announces that the gateway is about to buffer `size` bytes of the next request. It is repeated
+  // with a larger size if the request grows. The call finishes if it cannot accept that size.
+  virtual void OnMessageStart(size_t size) = 0;
+  // Delivers a request. A method without a request stream gets exactly one.
+  virtual void OnMessage(std::string_view message) = 0;
+  virtual void OnHalfClose() = 0;
+  virtual void OnWritable() = 0;
+  // Reports that the client has gone or the gateway has ended the call. The sink is invalid.
+  virtual void OnCancel() = 0;
+};
+
+class Service {
+ public:
+  virtual ~Service() = default;
+
+  // Starts a call. Returns null if it has already finished `sink` with a refusal.
+  virtual std::shared_ptr<Call> Open(CallHead head, CallSink& sink) = 0;
+};
+
+}  // namespace kvorum::etcd
