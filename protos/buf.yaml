@@ -2,8 +2,8 @@
 version: v2
 lint:
   use: [STANDARD]
-  # Their names are gRPC's and Google's.
-  ignore: [google, grpc]
+  # Their names are etcd's, Google's and gRPC's.
+  ignore: [etcd, google, grpc]
   # Released names: programs use them, and JSON and error details carry those of enum values.
   ignore_only:
     ENUM_VALUE_PREFIX:

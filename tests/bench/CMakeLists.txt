@@ -1,19 +1,10 @@
-add_library(kvorum_etcd_proto STATIC etcd_kv.proto)
-target_link_libraries(kvorum_etcd_proto PUBLIC protobuf::libprotobuf gRPC::grpc++)
-target_include_directories(kvorum_etcd_proto SYSTEM PUBLIC ${CMAKE_CURRENT_BINARY_DIR})
-protobuf_generate(TARGET kvorum_etcd_proto LANGUAGE cpp
-                  PROTOC_OUT_DIR ${CMAKE_CURRENT_BINARY_DIR} IMPORT_DIRS ${CMAKE_CURRENT_SOURCE_DIR})
-protobuf_generate(TARGET kvorum_etcd_proto LANGUAGE grpc GENERATE_EXTENSIONS .grpc.pb.h .grpc.pb.cc
-                  PLUGIN "protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin>"
-                  PROTOC_OUT_DIR ${CMAKE_CURRENT_BINARY_DIR} IMPORT_DIRS ${CMAKE_CURRENT_SOURCE_DIR})
-
 kvorum_library(kvorum_load SOURCES load.cc thread_costs.cc DEPS kvorum_test_support kvorum_grpc)
 kvorum_library(kvorum_bench_systems
                SOURCES cold_catch_up.cc fan.cc systems/contenders.cc systems/etcd.cc
                        systems/etcd_api.cc systems/floor.cc systems/kvorum.cc
-               DEPS kvorum_load kvorum_etcd_proto)
+               DEPS kvorum_load kvorum_etcd_grpc)
 kvorum_binary(bare_server SOURCES bare_server.cc
-              DEPS kvorum_rpc kvorum_etcd_proto $<TARGET_NAME_IF_EXISTS:PkgConfig::JEMALLOC>)
+              DEPS kvorum_rpc kvorum_etcd_grpc $<TARGET_NAME_IF_EXISTS:PkgConfig::JEMALLOC>)
 foreach(bench write_bench stream_bench)
   kvorum_binary(${bench} SOURCES ${bench}.cc DEPS kvorum_bench_systems CLI11::CLI11)
   add_dependencies(${bench} bare_server)
@@ -32,9 +23,8 @@ kvorum_binary(balance_bench SOURCES balance_bench.cc DEPS kvorum_controller GTes
 kvorum_binary(partition_bench SOURCES partition_bench.cc partition_cluster.cc
               DEPS kvorum_node kvorum_load CLI11::CLI11)
 
-# No test needs these, so only the target `benchmarks` builds them. clang-tidy needs the generated headers.
+# No test needs these, so only the target `benchmarks` builds them.
 get_directory_property(targets BUILDSYSTEM_TARGETS)
-list(REMOVE_ITEM targets kvorum_etcd_proto)
 set_target_properties(${targets} PROPERTIES EXCLUDE_FROM_ALL TRUE)
 if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")  # an unoptimized benchmark would mislead
   add_custom_target(benchmarks)

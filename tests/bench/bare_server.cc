@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "etcd_kv.grpc.pb.h"
+#include "etcd/rpc.grpc.pb.h"
 #include "server/base/check.h"
 #include "server/rpc/compat/library_setup.h"
 #include "server/rpc/compat/poller_warmer.h"
@@ -137,7 +137,9 @@ class CallbackServer : KV::WithRawCallbackMethod_Put<KV::Service>,
   }
 
  private:
-  struct Reactor final : Watcher, grpc::ServerWriteReactor<grpc::ByteBuffer> {
+  using WatchReactor = grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>;
+
+  struct Reactor final : Watcher, WatchReactor {
     explicit Reactor(FanOut& owner) : fan_out(owner) {}
     void Send() override { StartWrite(&message); }
     void OnWriteDone(bool ok) override {
@@ -160,8 +162,7 @@ class CallbackServer : KV::WithRawCallbackMethod_Put<KV::Service>,
     return reactor;
   }
 
-  grpc::ServerWriteReactor<grpc::ByteBuffer>* Watch(grpc::CallbackServerContext*,
-                                                    const grpc::ByteBuffer*) override {
+  WatchReactor* Watch(grpc::CallbackServerContext*) override {
     auto* reactor = new Reactor(fan_out_);
     fan_out_.Add(*reactor);
     return reactor;
@@ -234,8 +235,8 @@ class QueueServer {
 
   struct WatchCall final : Call, Watcher {
     explicit WatchCall(QueueServer& owner) : Call(owner) {
-      server.watch_.RequestWatch(&context, &request, &writer, server.queue_.get(),
-                                 server.queue_.get(), tag());
+      server.watch_.RequestWatch(&context, &writer, server.queue_.get(), server.queue_.get(),
+                                 tag());
     }
     void Send() override { writer.Write(message, tag()); }
     void OnEvent(bool ok) override {
@@ -250,7 +251,7 @@ class QueueServer {
       }
     }
 
-    grpc::ServerAsyncWriter<grpc::ByteBuffer> writer{&context};
+    grpc::ServerAsyncReaderWriter<grpc::ByteBuffer, grpc::ByteBuffer> writer{&context};
   };
 
   KV::WithRawMethod_Put<KV::Service> kv_;

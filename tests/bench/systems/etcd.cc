@@ -3,7 +3,7 @@
 #include <chrono>
 #include <thread>
 
-#include "etcd_kv.grpc.pb.h"
+#include "etcd/rpc.grpc.pb.h"
 #include "server/base/check.h"
 #include "tests/bench/systems/etcd_api.h"
 #include "tests/support/process.h"

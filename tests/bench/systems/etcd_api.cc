@@ -1,6 +1,6 @@
 #include "tests/bench/systems/etcd_api.h"
 
-#include "etcd_kv.grpc.pb.h"
+#include "etcd/rpc.grpc.pb.h"
 
 namespace kvorum::bench {
 namespace {
