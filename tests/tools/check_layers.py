@@ -71,6 +71,7 @@ ARROWS = {
     "server/identity": (["server/base", "storage/types"], PURE + NO_PROTOBUF),
     "server/security": (["server/base", "server/config", "server/metadata", "client/common/scram", TEXT, TLS,
                          "kvorum/v1"], NO_IO_LIBRARIES),
+    "server/etcd/api": (["etcd"], PURE),
     "server/node": (["server/base", "server/raft", "server/controller", "server/publish", "server/metadata",
                      "storage", "storage/types", "kvorum/v1", TEXT, "client/content_digest.h"], PURE),
     "server/runtime": (["server/base", "server/node", "server/raft", "server/controller", "server/publish",
