@@ -8,9 +8,9 @@ sys.path.append(str(TOP / "tests/bench/kafka"))
 import chart  # noqa: E402
 
 DEPLOY_LABELS = {  # by the first words of the table's row
-    "`on_prepare`": "Kvorum as below, loading in advance",
-    "The same without": "Kvorum, 16 loads at once, levelling delay",
-    "etcd, rendezvous": "etcd, 16 loads at once",
+    "`on_prepare`": "Kvorum, 16 loads at once, in advance",
+    "The same without": "Kvorum, 16 loads at once",
+    "etcd, rendezvous": "Hashing on etcd, 16 loads at once",
     "The defaults": "Kvorum's defaults, one load at a time",
 }
 STORES = {"etcd": "etcd", "Oxia": "oxia", "Kvorum": "kvorum"}  # the style of each store's bars
@@ -40,7 +40,8 @@ def draw_deploy(page: str) -> str:
         style = "kvorum" if label.startswith("Kvorum") else "faint"
         shapes += [chart.text(chart.MARGIN, y + 12, "label", label), *chart.bar(bar_left, y, width, style, gap)]
     return str(chart.card("Longest outage of a shard during a rolling deploy",
-                          "60 shards on four nodes, and 2 s to load a shard. One run on one machine with 2 cores.",
+                          "60 shards on four nodes, 2 s per load. The first two rows delay levelling. "
+                          "One run on a busy 2-core machine.",
                           len(gaps) * row_height, shapes))
 
 
@@ -65,8 +66,9 @@ def draw_store(page: str) -> str:
         for position, (store, style) in enumerate(STORES.items()):
             for group, value in enumerate(rates[store]):
                 shapes += chart.bar(left, top(group, position), bar_width * value / highest, style, f"{value:,}")
-    return str(chart.card("The same Go program on etcd, Oxia and Kvorum",
-                          "Three members, fsync and 256-byte values, on one 2-core machine. The two scales differ.",
+    return str(chart.card("The same Go program on each store's own library",
+                          "Oxia and Kvorum batch calls, and etcd does not. Three members on one 2-core machine. "
+                          "The two scales differ.",
                           title_height + len(goroutines) * group_height, shapes))
 
 

@@ -46,7 +46,7 @@ ROWS = (
     *fleet_rows("restart", "Restarting all controllers, {partitions:,} partitions"),
     # A switch includes KRaft's work and sends each broker a snapshot.
     *fleet_rows("switch", "KRaft's controllers are replaced in turn", has_cost_targets=False),
-    Row("memory", "Controller memory, {partitions:,} partitions", "MiB"),
+    Row("memory", "Controller memory after creating {partitions:,} partitions", "MiB"),
     Row("memory.peak", "Peak controller memory, {brokers:,} brokers", "MiB", 3),
     Row("hang", "Active controller hung, until a topic is created", "ms"),
     Row("hang.election", "  Until another controller is active", "ms"),
