@@ -36,6 +36,7 @@ foreach(source ${PARSED_BY})
 endforeach()
 kvorum_binary(kvorum_fuzz SOURCES fuzzer.cc parsers.cc ${PARSED_BY}
               DEPS kvorum_certificates kvorum_client_headers kvorum_config kvorum_grpc kvorum_storage gRPC::grpc++
+                   kvorum_etcd_snapshot_file
                    RocksDB::rocksdb-shared)
 set_target_properties(kvorum_fuzz PROPERTIES UNITY_BUILD_MODE GROUP)
 target_link_options(kvorum_fuzz PRIVATE -fsanitize=fuzzer)

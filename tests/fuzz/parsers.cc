@@ -11,6 +11,7 @@
 #include "tests/fuzz/control_batch.h"
 #include "tests/fuzz/endpoints.h"
 #include "tests/fuzz/error_details.h"
+#include "tests/fuzz/etcd_snapshot.h"
 #include "tests/fuzz/guard.h"
 #include "tests/fuzz/host_port.h"
 #include "tests/fuzz/http_request.h"
@@ -47,6 +48,7 @@ std::span<const Parser> Parsers() {
       {"wal", WalFault},
       {"backup", BackupFault},
       {"kraft_log", KraftLogFault},
+      {"etcd_snapshot", EtcdSnapshotFault},
       // from people
       {"settings_file", SettingsFileFault},
       {"host_port", HostPortFault},

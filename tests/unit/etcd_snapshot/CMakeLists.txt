@@ -1,0 +1,1 @@
+kvorum_test(etcd_snapshot_unit_test LABEL unit DEPS kvorum_etcd_snapshot_file)
