@@ -21,12 +21,13 @@ certificates_cover() {
     KVORUM_CONTROLLER_ADVERTISED=$host:7401 kvorumd config "$@" 2>/dev/null |
         sed -nE 's/^[a-z-]*tls-[a-z-]*directory +=  *(.*[^ ]) +# [a-z]+$/\1/p' |
         while read -r directory; do
+            [ "$directory" != off ] || continue
             openssl x509 -in "$directory/tls.crt" -noout -checkhost "$host" | grep -q 'does match' || exit 1
         done
 }
 
 # Prints the name that the pod advertises. POD_SERVICES lists the pods that have a Service of their own name, with
-# ports 7400, 7401 and 9093. Its address outlives the pod, so cached DNS answers stay valid after a restart.
+# ports 7400, 7401, 9093 and 2379. Its address outlives the pod, so cached DNS answers stay valid after a restart.
 advertised_name() {
     service=$pod.${name#*.*.}
     case " ${POD_SERVICES:-} " in
@@ -65,6 +66,10 @@ name_after_pod() {
     case "${KVORUM_KAFKA_LISTENER:-}" in
         *:9093) export KVORUM_KAFKA_ADVERTISED="${KVORUM_KAFKA_ADVERTISED:-$advertised:9093}" ;;
         *:*) export KVORUM_KAFKA_ADVERTISED="${KVORUM_KAFKA_ADVERTISED:-$name:${KVORUM_KAFKA_LISTENER##*:}}" ;;
+    esac
+    case "${KVORUM_ETCD_LISTENER:-}" in
+        *:2379) export KVORUM_ETCD_ADVERTISED="${KVORUM_ETCD_ADVERTISED:-$advertised:2379}" ;;
+        *:*) export KVORUM_ETCD_ADVERTISED="${KVORUM_ETCD_ADVERTISED:-$name:${KVORUM_ETCD_LISTENER##*:}}" ;;
     esac
     : "${KVORUM_CLIENT_ADVERTISED:=$advertised:7400}"
     : "${KVORUM_CONTROLLER_ADVERTISED:=$advertised:7401}"

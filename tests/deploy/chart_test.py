@@ -17,16 +17,18 @@ from kubernetes_test import CHART, ROOT, Manifest, helm, skip
 ALL_PODS = {"backup": {"enabled": True}, "rescueClaim": "claim"}
 ALL_PARTS = {"tls": {"enabled": True}, "backup": {"enabled": True}, "monitoring": {"podMonitor": True, "alerts": True}}
 
+ETCD = {"etcd": {"enabled": True, "tenants": {"app": {"users": [{"name": "app", "passwordSecret": {"name": "own"}}]}}}}
+
 
 class Refusal(Exception):
     pass
 
 
-def render(values: dict[str, Any], chart: Path = CHART, release: str = "kvorum") -> list[Manifest]:
+def render(values: dict[str, Any], chart: Path = CHART, release: str = "kvorum", *options: str) -> list[Manifest]:
     with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
         json.dump(values, file)
         file.flush()
-        done = helm("template", release, chart, "--namespace=default", "--values", file.name)
+        done = helm("template", release, chart, "--namespace=default", "--values", file.name, *options)
     if done.returncode:
         raise Refusal(done.stderr)
     return list(yaml.safe_load_all(done.stdout))
@@ -42,7 +44,7 @@ def pods(manifests: list[Manifest]) -> dict[str, Manifest]:
     for manifest in manifests:
         if manifest["kind"] == "Pod":
             found.append(manifest)
-        elif manifest["kind"] in ("StatefulSet", "CronJob"):
+        elif manifest["kind"] in ("StatefulSet", "CronJob", "Job"):
             found.append(manifest["spec"].get("jobTemplate", manifest)["spec"]["template"])
     return {container(pod)["name"]: pod for pod in found}
 
@@ -198,6 +200,57 @@ class ChartTest(unittest.TestCase):
         self.assertEqual({name: pod["metadata"]["labels"]["app.kubernetes.io/name"] for name, pod in rendered.items()},
                          {"kvorumd": "kvorum", "backup": "kvorum-backup", "rescue": "kvorum-rescue"})
 
+    def test_only_an_installation_with_initialize_creates_a_cluster(self) -> None:
+        self.assertEqual(names(render({"initialize": True}, CHART, "prod", "--no-hooks"), "Job"), ["prod-init"])
+        self.assertEqual(names(render({"initialize": True}, CHART, "prod", "--is-upgrade"), "Job"), [])
+        self.assertEqual(names(render({"etcd": {"enabled": True}}), "Job"), [])
+        self.assertEqual(names(render({**ETCD, "initialize": True, "replicas": 0}), "Job"), [])
+
+    def test_the_tenants_job_is_renamed_exactly_if_its_pod_changes(self) -> None:
+        [first] = names(render(ETCD), "Job")
+        self.assertEqual(names(render({**ETCD, "replicas": 5}, CHART, "kvorum", "--is-upgrade"), "Job"), [first])
+        for change in ({"image": {"tag": "next"}}, {"etcd": {"enabled": True, "tenants": {"app": {"users": []}}}}):
+            self.assertNotEqual(names(render(ETCD | change), "Job"), [first])
+
+    def test_the_namespace_reaches_only_the_etcd_port_and_the_jobs_reach_the_native_one(self) -> None:
+        def peers(manifests: list[Manifest], port: str) -> list[Manifest]:
+            [policy] = [each for each in manifests if each["kind"] == "NetworkPolicy"]
+            return [peer for rule in policy["spec"]["ingress"] if rule.get("ports") == [{"port": port}]
+                    for peer in rule["from"]]
+
+        manifests = render(ETCD)
+        self.assertEqual(peers(manifests, "etcd"), [{"podSelector": {}}])
+        self.assertNotIn({"podSelector": {}}, peers(manifests, "clients"))
+        self.assertIn({"podSelector": {"matchLabels": pods(manifests)["setup"]["metadata"]["labels"]}},
+                      peers(manifests, "clients"))
+        self.assertIn({"name": "etcd", "containerPort": 2379}, container(pods(manifests)["kvorumd"])["ports"])
+        for service in (each for each in manifests if each["kind"] == "Service"):
+            self.assertIn(2379, [port["port"] for port in service["spec"]["ports"]])
+        self.assertEqual(peers(render({**ETCD, "networkPolicy": {"etcd": []}}), "etcd"), [])
+        self.assertEqual(peers(render({}), "etcd"), [])
+
+    def test_tenants_raise_only_the_default_memory_request(self) -> None:
+        two = {"a": {"users": []}, "b": {"users": [], "maxBytes": "1Gi", "maxHistoryBytes": "100MiB"}}
+        for tenants, resources, expected in (({}, {}, "1472Mi"), (two, {}, f"{512 + 960 + 2560 + 125}Mi"),
+                                             (two, {"requests": {"memory": "1Gi"}}, "1Gi"),
+                                             (two, {"limits": {"memory": "1Gi"}}, "512Mi")):
+            rendered = pods(render({"etcd": {"enabled": True, "tenants": tenants}, "resources": resources}))
+            self.assertEqual(container(rendered["kvorumd"])["resources"]["requests"]["memory"], expected)
+
+    def test_bad_tenants_are_refused(self) -> None:
+        user = {"users": [{"name": "app"}]}
+        for tenants, named in (({"a; b": user}, "a; b"), ({"a": {}}, "users"), ({"a": user, "b": user}, "only one"),
+                               ({"a": user | {"maxBytes": "1GB"}}, "maxBytes"),
+                               ({"a": {"users": [{"name": "it's"}]}}, "name"),
+                               ({"a": {"users": [{"name": "a", "password": "b"}]}}, "password")):
+            with self.assertRaisesRegex(Refusal, named):
+                render({"etcd": {"enabled": True, "tenants": tenants}})
+        for values, named in (({"etcd": {"tenants": {"a": user}}}, "etcd.enabled"),
+                              ({**ETCD, "kafka": {"enabled": True}}, "exclude each other"),
+                              ({"settings": {"etcd-listener": "0.0.0.0:1"}}, "etcd-listener")):
+            with self.assertRaisesRegex(Refusal, named):
+                render(values)
+
     def test_released_values_need_no_newer_default(self) -> None:
         """`helm upgrade --reuse-values` replaces the chart's defaults with those of the installed release."""
         released = sorted(ROOT.glob("tests/released/*/helm-values.yaml"))
@@ -211,6 +264,7 @@ class ChartTest(unittest.TestCase):
                              ["prod", *(f"prod-{ordinal}" for ordinal in range(5)), "prod-controllers"])
             self.assertEqual(names(manifests, "PersistentVolumeClaim"), ["prod-backups"])
             self.assertEqual(names(manifests, "Pod"), ["rescue-claim"])
+            self.assertEqual(render(ETCD, copy), render(ETCD))
 
 
 if __name__ == "__main__":

@@ -29,6 +29,8 @@ OWN_CHOICES = (f"{ALL_PARTS},fullnameOverride=other,replicas=7,tls.existingSecre
                "networkPolicy.clients=null,serviceAccount.create=true,serviceAccount.annotations.a=b,"
                "extraEnv[0].name=A,extraEnv[0].valueFrom.fieldRef.fieldPath=metadata.name,backup.podAnnotations.a=b,"
                "rescue.podAnnotations.a=b,rescue.extraEnv[0].name=A,global.imagePullSecrets[0].name=d")
+ETCD_PARTS = ("initialize=true,tls.enabled=true,etcd.enabled=true,etcd.tenants.a.users[0].name=a,"
+              "etcd.tenants.a.users[0].passwordSecret.name=b,jobs.podAnnotations.a=b")
 SKIPPED = 77
 TYPES = {"kubernetes-models": "5.1.0", "@kubernetes-models/prometheus-operator": "6.0.0",
          "@kubernetes-models/cert-manager": "6.0.0", "typescript": "5.9.3"}
@@ -129,7 +131,8 @@ class KubernetesTest(unittest.TestCase):
         cls.rendered = {name: render(*name.split()) for name in folders + variants}
         cls.rendered["rule"] = [yaml.safe_load(subprocess.check_output(MANIFESTS / "prometheus-rule.sh"))]
         cls.rendered["chart"] = render_chart()
-        for name, values in {"all": ALL_PARTS, "five": f"{ALL_PARTS},replicas=5", "own": OWN_CHOICES}.items():
+        for name, values in {"all": ALL_PARTS, "five": f"{ALL_PARTS},replicas=5", "own": OWN_CHOICES,
+                             "etcd": ETCD_PARTS}.items():
             cls.rendered[f"chart {name}"] = render_chart(f"--set={values}")
         cls.rendered["example"] = [manifest for path in ROOT.glob("deploy/example-service/*.yaml")
                                    for manifest in yaml.safe_load_all(path.read_text(encoding="utf-8"))]
@@ -216,7 +219,7 @@ class KubernetesTest(unittest.TestCase):
                 self.assertIn(f"{pod}.default.svc.cluster.local", names)
 
     def test_the_chart_passes_the_linter(self) -> None:
-        for values in ("replicas=3", ALL_PARTS, OWN_CHOICES):
+        for values in ("replicas=3", ALL_PARTS, OWN_CHOICES, ETCD_PARTS):
             done = helm("lint", "--strict", CHART, f"--set={values}")
             self.assertEqual(done.returncode, 0, done.stdout)
 

@@ -14,13 +14,14 @@ import layer
 import manifests
 import operators
 import routine
+import subchart
 from cluster import KUSTOMIZE, LAYER, MANUAL, Cluster
 from harness import say
 
 SCENARIOS = {scenario.__name__: scenario for scenario in (
     routine.rollouts, routine.service, bad_releases.bad_releases, crashes.crashes, routine.securing,
     routine.membership, disasters.disasters, manifests.adoption, manifests.kustomize, manifests.kafka, layer.layer,
-    layer.layer_with_provider, layer.layer_loses_two_claims)}
+    layer.layer_with_provider, layer.layer_loses_two_claims, subchart.subchart)}
 
 
 def main() -> int:

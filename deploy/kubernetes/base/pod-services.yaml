@@ -7,7 +7,7 @@ metadata:
 spec:
   publishNotReadyAddresses: true
   selector: {statefulset.kubernetes.io/pod-name: kvorum-0}
-  ports: [{name: clients, port: 7400}, {name: controllers, port: 7401}, {name: kafka, port: 9093}]
+  ports: [{name: clients, port: 7400}, {name: controllers, port: 7401}, {name: kafka, port: 9093}, {name: etcd, port: 2379}]
 ---
 apiVersion: v1
 kind: Service
@@ -16,7 +16,7 @@ metadata:
 spec:
   publishNotReadyAddresses: true
   selector: {statefulset.kubernetes.io/pod-name: kvorum-1}
-  ports: [{name: clients, port: 7400}, {name: controllers, port: 7401}, {name: kafka, port: 9093}]
+  ports: [{name: clients, port: 7400}, {name: controllers, port: 7401}, {name: kafka, port: 9093}, {name: etcd, port: 2379}]
 ---
 apiVersion: v1
 kind: Service
@@ -25,7 +25,7 @@ metadata:
 spec:
   publishNotReadyAddresses: true
   selector: {statefulset.kubernetes.io/pod-name: kvorum-2}
-  ports: [{name: clients, port: 7400}, {name: controllers, port: 7401}, {name: kafka, port: 9093}]
+  ports: [{name: clients, port: 7400}, {name: controllers, port: 7401}, {name: kafka, port: 9093}, {name: etcd, port: 2379}]
 ---
 apiVersion: v1
 kind: Service
@@ -34,7 +34,7 @@ metadata:
 spec:
   publishNotReadyAddresses: true
   selector: {statefulset.kubernetes.io/pod-name: kvorum-3}
-  ports: [{name: clients, port: 7400}, {name: controllers, port: 7401}, {name: kafka, port: 9093}]
+  ports: [{name: clients, port: 7400}, {name: controllers, port: 7401}, {name: kafka, port: 9093}, {name: etcd, port: 2379}]
 ---
 apiVersion: v1
 kind: Service
@@ -43,4 +43,4 @@ metadata:
 spec:
   publishNotReadyAddresses: true
   selector: {statefulset.kubernetes.io/pod-name: kvorum-4}
-  ports: [{name: clients, port: 7400}, {name: controllers, port: 7401}, {name: kafka, port: 9093}]
+  ports: [{name: clients, port: 7400}, {name: controllers, port: 7401}, {name: kafka, port: 9093}, {name: etcd, port: 2379}]

@@ -98,6 +98,29 @@ neither the pod template nor the certificate.
 {{- toJson $kept }}
 {{- end }}
 
+{{/* Takes a value of etcd.tenants, and returns its limits with the defaults. Sizes are in MiB. */}}
+{{- define "kvorum.tenantLimits" -}}
+{{- $keys := .maxBytes | default "256Mi" }}
+{{- range $name, $size := dict "keys" $keys "history" (.maxHistoryBytes | default $keys) }}
+{{ $name }}: {{ mul (regexFind "[0-9]+" $size) (contains "G" $size | ternary 1024 1) }}
+{{- end }}
+leases: {{ .maxLeases | default 100000 | int }}
+{{- end }}
+
+{{/* Returns a controller's resources as JSON. A full tenant needs 2.5 times its keys and 1.25 times its history. */}}
+{{- define "kvorum.resources" -}}
+{{- $resources := deepCopy (.Values.resources | default dict) }}
+{{- if and (.Values.etcd).enabled (eq (toString ($resources.requests).memory) "512Mi") (not ($resources.limits).memory) }}
+{{- $memory := 512 }}
+{{- range .Values.etcd.tenants | default (dict "default" (dict)) }}
+{{- $limits := include "kvorum.tenantLimits" . | fromYaml }}
+{{- $memory = add $memory (div (add (mul $limits.keys 10) (mul $limits.history 5)) 4) }}
+{{- end }}
+{{- $_ := set $resources.requests "memory" (printf "%dMi" $memory) }}
+{{- end }}
+{{- toJson $resources }}
+{{- end }}
+
 {{/* The fields that all pods share. */}}
 {{- define "kvorum.pod" -}}
 automountServiceAccountToken: {{ (.Values.serviceAccount).automount | default false }}
@@ -136,7 +159,7 @@ imagePullSecrets:
 {{- end -}}
 image: {{ include "kvorum.image" $root | quote }}
 imagePullPolicy: {{ $root.Values.image.pullPolicy }}
-resources: {{ include "kvorum.withoutEmpty" ($own.resources | default $root.Values.resources) }}
+resources: {{ include "kvorum.withoutEmpty" ($own.resources | default (include "kvorum.resources" $root | fromJson)) }}
 {{- with $variables }}
 env: {{- toYaml . | nindent 2 }}
 {{- end }}

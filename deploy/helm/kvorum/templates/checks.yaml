@@ -21,7 +21,7 @@
 {{- end }}
 {{- $_ := set .Release $key .Chart.Name }}
 {{- end }}
-{{- $fixed := "^(data-dir|node-id|observer|tls-directory|(client|controller|http|kafka)-(listener|advertised))$" }}
+{{- $fixed := "^(data-dir|node-id|observer|tls-directory|(client|controller|http|kafka|etcd)-(listener|advertised))$" }}
 {{- range $key, $_ := .Values.settings }}
 {{- if regexMatch $fixed $key }}
 {{- fail (printf "The chart controls %s. Remove it from settings." $key) }}
@@ -38,5 +38,22 @@
 {{- end }}
 {{- if and .existingSecrets (or .issuerRef .extraDnsNames) }}
 {{- fail "No certificate is issued with tls.existingSecrets. Remove tls.issuerRef and tls.extraDnsNames." }}
+{{- end }}
+{{- end }}
+{{- with .Values.etcd }}
+{{- if and .enabled $.Values.kafka.enabled }}
+{{- fail "etcd.enabled and kafka.enabled exclude each other. Install the chart twice." }}
+{{- end }}
+{{- if and .tenants (not .enabled) }}
+{{- fail "etcd.tenants has no effect without etcd.enabled=true. Set it, or remove them." }}
+{{- end }}
+{{- $owners := dict }}
+{{- range $tenant, $values := .tenants }}
+{{- range $values.users }}
+{{- if hasKey $owners .name }}
+{{- fail (printf "The user %s is listed for the tenants %s and %s. A user can have only one." .name (get $owners .name) $tenant) }}
+{{- end }}
+{{- $_ := set $owners .name $tenant }}
+{{- end }}
 {{- end }}
 {{- end }}

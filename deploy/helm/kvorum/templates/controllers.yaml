@@ -7,6 +7,9 @@
 {{- if .Values.kafka.enabled }}
 - {name: KVORUM_KAFKA_LISTENER, value: "0.0.0.0:9093"}
 {{- end }}
+{{- if (.Values.etcd).enabled }}
+- {name: KVORUM_ETCD_LISTENER, value: "0.0.0.0:2379"}
+{{- end }}
 {{- if .Values.tls.enabled }}
 # This makes kvorumctl act as admin in `kubectl exec`. A controller's key already gives full control.
 - {name: KVORUM_TLS_DIRECTORY, value: /etc/kvorum-admin-tls}
@@ -46,7 +49,7 @@ spec:
         {{- end }}
       containers:
         - name: kvorumd
-          {{- include "kvorum.container" (list . .Values $variables) | nindent 10 }}
+          {{- include "kvorum.container" (list . (omit .Values "resources") $variables) | nindent 10 }}
           # Settings are flags, so they override the variables, and a mistake cannot reach a pod of the old revision.
           args:
             - statefulset
@@ -60,6 +63,9 @@ spec:
             - {name: http, containerPort: 7402}
             {{- if .Values.kafka.enabled }}
             - {name: kafka, containerPort: 9093}
+            {{- end }}
+            {{- if (.Values.etcd).enabled }}
+            - {name: etcd, containerPort: 2379}
             {{- end }}
           # A controller verifies its log before it listens.
           startupProbe:

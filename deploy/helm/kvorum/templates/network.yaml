@@ -16,8 +16,18 @@ spec:
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: {{ include "kvorum.name" . }}-backup
+        {{- if or .Values.initialize (.Values.etcd).tenants }}
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: {{ include "kvorum.name" . }}-setup
+        {{- end }}
       ports: [{port: clients}]
-    {{- range $port, $peers := omit .Values.networkPolicy "enabled" }}
+    {{- $lists := omit .Values.networkPolicy "enabled" "etcd" }}
+    {{- if (.Values.etcd).enabled }}
+    {{- /* The values of an earlier release lack this list. */}}
+    {{- $_ := set $lists "etcd" (dig "etcd" (list (dict "podSelector" (dict))) .Values.networkPolicy) }}
+    {{- end }}
+    {{- range $port, $peers := $lists }}
     {{- /* A rule without peers would admit all traffic. */}}
     {{- if $peers }}
     - from: {{ toJson $peers }}

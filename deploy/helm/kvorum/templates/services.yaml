@@ -7,6 +7,9 @@ spec:
     {{- include "kvorum.selector" . | nindent 4 }}
   ports:
     - {name: clients, port: 7400, targetPort: clients}
+    {{- if (.Values.etcd).enabled }}
+    - {name: etcd, port: 2379, targetPort: etcd}
+    {{- end }}
 ---
 # Gives the pods their host names.
 apiVersion: v1
@@ -20,6 +23,9 @@ spec:
   ports:
     - {name: clients, port: 7400, targetPort: clients}
     - {name: controllers, port: 7401, targetPort: controllers}
+    {{- if (.Values.etcd).enabled }}
+    - {name: etcd, port: 2379, targetPort: etcd}
+    {{- end }}
 {{- range $ordinal, $pod := include "kvorum.pods" . | splitList " " }}
 ---
 # Leads to one controller, even if it is not ready. The address outlives the pod, so cached DNS answers stay valid.
@@ -34,4 +40,5 @@ spec:
     - {name: clients, port: 7400}
     - {name: controllers, port: 7401}
     - {name: kafka, port: 9093}
+    - {name: etcd, port: 2379}
 {{- end }}
