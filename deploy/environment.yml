@@ -30,6 +30,8 @@ dependencies:
   - nlohmann_json=3.12
   - tomlplusplus=3.3
   - asio=1.36
+  - libboost-headers=1.91
+  - libnghttp2=1.68
   - gtest=1.17
   - gmock=1.17
   - benchmark=1.9
