@@ -6,18 +6,11 @@ kvorum_library(kvorum_kraft_files SOURCES ${file_sources} DEPS kvorum_kafka_view
 file(GLOB front_sources CONFIGURE_DEPENDS front/*.cc)
 kvorum_library(kvorum_kafka_front SOURCES ${front_sources} DEPS kvorum_controller kvorum_kafka_view kvorum_scram absl::btree)
 
-find_path(ASIO_INCLUDE_DIR asio.hpp REQUIRED)
 file(GLOB net_sources CONFIGURE_DEPENDS net/*.cc)
 kvorum_library(kvorum_kafka SOURCES ${net_sources} DEPS kvorum_kafka_front kvorum_runtime kvorum_net
                                                       kvorum_security OpenSSL::SSL)
-target_include_directories(kvorum_kafka SYSTEM PRIVATE ${ASIO_INCLUDE_DIR})
 
 file(GLOB client_sources CONFIGURE_DEPENDS client/*.cc)
 kvorum_library(kvorum_kafka_client SOURCES ${client_sources} DEPS kvorum_kraft_files kvorum_runtime kvorum_net
                                                                 kvorum_scram kvorum_security OpenSSL::SSL)
 target_compile_options(kvorum_kafka_client PRIVATE ${KVORUM_COLD_CODE})
-
-if(KVORUM_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # With sanitizers, GCC warns about a fence that Asio adds to its mutex.
-  target_compile_options(kvorum_kafka PRIVATE -Wno-tsan)
-endif()

@@ -10,9 +10,9 @@
 
 #include "absl/status/status.h"
 #include "server/base/time.h"
-#include "server/kafka/net/stream.h"
 #include "server/kafka/wire/frame.h"
 #include "server/kafka/wire/outgoing.h"
+#include "server/net/stream.h"
 
 namespace kvorum::kafka {
 
@@ -55,7 +55,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // Closes the connection if it has been idle or in one transfer for too long.
   void CloseIfTimedOut(TimePoint now);
 
-  const Stream& stream() const { return stream_; }
+  const net::Stream& stream() const { return stream_; }
 
  private:
   void ReadSize();
@@ -65,7 +65,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool Check(const absl::Status& status);
   void SetTimeout(bool is_transfer);
 
-  Stream stream_;
+  net::Stream stream_;
   const Callbacks callbacks_;
   std::array<char, kFrameSizeBytes> size_{};
   std::string frame_;  // the request that is being read, or the size of `response_`

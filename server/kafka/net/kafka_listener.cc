@@ -25,14 +25,15 @@
 #include "server/base/status_macros.h"
 #include "server/kafka/front/front.h"
 #include "server/kafka/net/absent_node.h"
-#include "server/kafka/net/admission.h"
 #include "server/kafka/net/connection.h"
 #include "server/kafka/net/node_backend.h"
+#include "server/net/admission.h"
 #include "server/net/connection_acceptor.h"
 #include "server/net/listening_sockets.h"
 #include "server/net/tcp_probes.h"
 #include "server/runtime/clock.h"
 #include "server/runtime/fair_queue.h"
+#include "server/security/certificate_owner.h"
 
 namespace kvorum::kafka {
 namespace {
@@ -49,6 +50,38 @@ std::string AddressOf(const asio::ip::address& address) {
              : address.to_string();
 }
 
+net::Admission::Options AdmissionOptionsOf(const KafkaListener::Options& options) {
+  return {
+      .label = "kafka",
+      .title = "Kafka",
+      .max_connections = options.max_connections,
+      .max_connections_setting = "kafka-max-connections",
+      .needs_login = options.security.needs_login(),
+      .rechecks_certificates = options.security.kafka.rechecks_certificates,
+      .tls = {.listener = "kafka-listener",
+              .folder = options.certificates,
+              .clients = options.security.kafka.client_certificates,
+              .plaintext_error =
+                  "the peer sent plaintext, but the Kafka listener needs TLS; map the controller "
+                  "listener to SSL or SASL_SSL in listener.security.protocol.map",
+              .no_certificate_error =
+                  "the peer sent no certificate; give it a keystore with one from a CA that this "
+                  "controller trusts, or enable its SASL mechanism here"}};
+}
+
+// Adds the owner of a client's certificate to `origin`.
+absl::Status AddOwner(const tls::Certificate& certificate, const SecuritySettings& security,
+                      Origin& origin) {
+  const Reading<CertificateOwner> owner = KafkaOwnerOf(certificate, security);
+  if (!owner.value.has_value()) {
+    return InvalidRequest(owner.why);
+  }
+  origin.principal = owner.value->principal;
+  origin.principal_alias = owner.value->principal_alias;
+  origin.broker = owner.value->broker_id;
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 class KafkaListener::Loop final : private Host, private LoginHost, private FencingHost {
@@ -57,13 +90,15 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
   Loop(FrontConfig config, const Options& options, NodeRunner* runner, RequestObserver* observer)
       : on_first_expiry_(options.on_first_expiry),
         on_refusal_(options.on_refusal),
-        admission_(options, runner == nullptr ? nullptr : &runner->budgets()),
+        security_(options.security),
+        on_users_(options.on_users),
+        admission_(AdmissionOptionsOf(options), runner == nullptr ? nullptr : &runner->budgets()),
         node_(runner == nullptr ? nullptr
                                 : std::make_unique<NodeBackend>(
                                       *runner, *observer,
                                       [this](std::function<void()> task) { Post(std::move(task)); },
                                       [this](std::vector<Fact> facts) {
-                                        admission_.ShareUsers(facts);
+                                        ShareUsers(facts);
                                         front_.OnFacts(std::move(facts));
                                       })),
         front_(std::move(config), node_ == nullptr ? static_cast<Backend&>(absent_node_) : *node_,
@@ -136,7 +171,7 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
   struct Peer {
     std::shared_ptr<Connection> connection;
     std::string name;  // host:port
-    Admission::Ticket ticket;
+    net::Admission::Ticket ticket;
     bool is_ready = false;  // the TLS handshake is complete
     bool was_reported = false;
   };
@@ -168,11 +203,26 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
     connection->Start();
   }
 
+  void ShareUsers(const std::vector<Fact>& facts) const {
+    for (const Fact& fact : facts) {
+      if (const auto* image = std::get_if<ImageSummary>(&fact); image != nullptr && on_users_) {
+        on_users_(image->credentials);
+      }
+    }
+  }
+
+  absl::Status Identify(const SSL& session, net::Admission::Ticket& ticket, Origin& origin) const {
+    KVORUM_ASSIGN_OR_RETURN(const auto certificate, admission_.Verify(session, ticket));
+    // If clients log in, the login names the principal.
+    return certificate.has_value() && !security_.needs_login()
+               ? AddOwner(*certificate, security_, origin)
+               : absl::OkStatus();
+  }
+
   void OnReady(ConnectionId id, Origin origin) {
     Peer& peer = peers_.at(id);
     const SSL* tls = peer.connection->stream().tls();
-    absl::Status status =
-        tls == nullptr ? absl::OkStatus() : admission_.Identify(*tls, peer.ticket, origin);
+    absl::Status status = tls == nullptr ? absl::OkStatus() : Identify(*tls, peer.ticket, origin);
     if (status.ok()) {
       peer.is_ready = true;
       front_.OnConnected(id, origin);
@@ -184,7 +234,7 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
   }
 
   absl::Status CheckRequest(ConnectionId id, size_t size) const {
-    if (const std::string why = Admission::WhyExpired(ReadSteadyTime(), peers_.at(id).ticket);
+    if (const std::string why = net::Admission::WhyExpired(ReadSteadyTime(), peers_.at(id).ticket);
         !why.empty()) {
       return InvalidRequest(why);
     }
@@ -197,10 +247,11 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
                      allowance.max_request_bytes));
   }
 
-  // The response that completes a SASL exchange passes here, and so ends the login.
+  // The response that completes a SASL exchange passes here, and so ends the login. Batches and
+  // snapshots are shared by all responses, so they are not charged.
   absl::Status Reserve(ConnectionId id, size_t bytes, bool vital) {
     const Front::Allowance allowance = front_.AllowanceOf(id);
-    Admission::Ticket& ticket = peers_.at(id).ticket;
+    net::Admission::Ticket& ticket = peers_.at(id).ticket;
     if (allowance.is_authenticated) {
       KVORUM_RETURN_IF_ERROR(admission_.EndLogin(allowance.owner, ticket));
     }
@@ -210,7 +261,7 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
   // Large requests take turns by owner, with the sockets polled in between, so that a client with
   // many connections delays neither heartbeats nor other clients for long.
   void OnRequest(ConnectionId id, std::string frame) {
-    if (frame.size() <= Admission::kSmallFrameBytes) {
+    if (frame.size() <= net::Admission::kSmallFrameBytes) {
       return front_.OnRequest(id, frame);
     }
     large_requests_.Push(
@@ -275,7 +326,7 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
     std::optional<Validity> first_to_expire;
     for (const auto& [id, peer] : peers_) {
       first_to_expire = Earlier(first_to_expire, peer.ticket.first_to_expire);
-      if (std::string why = Admission::WhyExpired(time, peer.ticket); !why.empty()) {
+      if (std::string why = net::Admission::WhyExpired(time, peer.ticket); !why.empty()) {
         peer.connection->Close(std::move(why));
       }
       peer.connection->CloseIfTimedOut(time);
@@ -386,7 +437,9 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
 
   const std::function<void(std::optional<Validity>)> on_first_expiry_;
   const std::function<void(const std::string&)> on_refusal_;
-  Admission admission_;
+  const SecuritySettings security_;
+  const std::function<void(SharedImage<CredentialsImage>)> on_users_;
+  net::Admission admission_;
   asio::io_context io_{1};
   asio::steady_timer front_timer_{io_};
   asio::steady_timer upkeep_timer_{io_};

@@ -11,13 +11,13 @@
 #include <vector>
 
 #include "server/base/time.h"
-#include "server/kafka/net/tls_context.h"
+#include "server/net/tls_context.h"
 
-namespace kvorum::kafka {
+namespace kvorum::net {
 
 // A socket, with or without TLS, that runs one operation at a time. It calls OpenSSL directly,
-// because Asio's TLS stream keeps about 70 kB of buffers for every idle connection. Kafka loop
-// only.
+// because Asio's TLS stream keeps about 70 kB of buffers for every idle connection. Only
+// its listener's loop may use it.
 class Stream {
  public:
   // Called once, and never inside a call of this class. It must keep the stream alive.
@@ -63,4 +63,4 @@ class Stream {
   std::string record_;                    // small parts that are joined into one TLS record
 };
 
-}  // namespace kvorum::kafka
+}  // namespace kvorum::net

@@ -1,4 +1,4 @@
-#include "server/kafka/net/stream.h"
+#include "server/net/stream.h"
 
 #include <openssl/err.h>
 #include <poll.h>
@@ -11,7 +11,7 @@
 
 #include "server/net/tcp_probes.h"
 
-namespace kvorum::kafka {
+namespace kvorum::net {
 
 Stream::Stream(asio::ip::tcp::socket socket, SslHandle tls)
     : socket_(std::move(socket)), fd_(socket_.native_handle()), tls_(std::move(tls)) {
@@ -133,4 +133,4 @@ void Stream::Close() {
   socket_.close(ignored);
 }
 
-}  // namespace kvorum::kafka
+}  // namespace kvorum::net

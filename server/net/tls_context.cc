@@ -1,4 +1,4 @@
-#include "server/kafka/net/tls_context.h"
+#include "server/net/tls_context.h"
 
 #include <fmt/format.h>
 #include <openssl/err.h>
@@ -6,7 +6,7 @@
 #include "client/common/tls/java_trust.h"
 #include "server/base/log.h"
 
-namespace kvorum::kafka {
+namespace kvorum::net {
 
 namespace {
 
@@ -37,22 +37,23 @@ int VerifyClientAsJava(X509_STORE_CTX* store, void* /*argument*/) {
 }  // namespace
 
 void TlsContext::Load() {
-  identity_ = folder_->identity();
+  identity_ = options_.folder->identity();
   decltype(context_) context(SSL_CTX_new(TLS_server_method()));
   const std::string fault =
       context == nullptr ? TakeTlsError() : UseIdentity(context.get(), *identity_);
   if (!fault.empty()) {
-    LogError("tls", "kafka-listener cannot use the certificates: {}", fault);
+    LogError("tls", "{} cannot use the certificates: {}", options_.listener, fault);
     return;
   }
+  SSL_CTX_set_app_data(context.get(), &options_);
   SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION);
   SSL_CTX_set_mode(context.get(), SSL_MODE_RELEASE_BUFFERS);
   if (identity_->follows_java) {
     SSL_CTX_set_dh_auto(context.get(), 1);
     SSL_CTX_set_cert_verify_callback(context.get(), &VerifyClientAsJava, nullptr);
   }
-  if (clients_ != ClientCertificates::kIgnored) {
-    const bool is_required = clients_ == ClientCertificates::kRequired;
+  if (options_.clients != ClientCertificates::kIgnored) {
+    const bool is_required = options_.clients == ClientCertificates::kRequired;
     SSL_CTX_set_verify(context.get(),
                        SSL_VERIFY_PEER | (is_required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
                        nullptr);
@@ -65,24 +66,24 @@ void TlsContext::Load() {
 }
 
 SslHandle TlsContext::NewSession() {
-  if (folder_->identity() != identity_) {
+  if (options_.folder->identity() != identity_) {
     Load();
   }
   return SslHandle(context_ == nullptr ? nullptr : SSL_new(context_.get()));
 }
 
 std::string ExplainTlsError(const SSL& session) {
+  const auto* options =
+      static_cast<const TlsContext::Options*>(SSL_CTX_get_app_data(SSL_get_SSL_CTX(&session)));
   switch (ERR_GET_REASON(ERR_peek_error())) {
     case SSL_R_UNEXPECTED_EOF_WHILE_READING:
       return "";
     case SSL_R_WRONG_VERSION_NUMBER:
     case SSL_R_PACKET_LENGTH_TOO_LONG:
     case SSL_R_HTTP_REQUEST:
-      return "the peer sent plaintext, but the Kafka listener needs TLS; map the controller "
-             "listener to SSL or SASL_SSL in listener.security.protocol.map";
+      return options->plaintext_error;
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
-      return "the peer sent no certificate; give it a keystore with one from a CA that this "
-             "controller trusts, or enable its SASL mechanism here";
+      return options->no_certificate_error;
     case SSL_R_CERTIFICATE_VERIFY_FAILED:
       return fmt::format("the peer's certificate is refused: {}",
                          X509_verify_cert_error_string(SSL_get_verify_result(&session)));
@@ -96,4 +97,4 @@ std::string ExplainTlsError(const SSL& session) {
   }
 }
 
-}  // namespace kvorum::kafka
+}  // namespace kvorum::net

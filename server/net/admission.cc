@@ -1,4 +1,4 @@
-#include "server/kafka/net/admission.h"
+#include "server/net/admission.h"
 
 #include <chrono>
 #include <utility>
@@ -6,44 +6,33 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
-#include "server/security/certificate_owner.h"
 #include "server/security/tls_context.h"
 
-namespace kvorum::kafka {
+namespace kvorum::net {
 
-Admission::Admission(const KafkaListener::Options& options, BudgetRegistry* budgets)
-    : security_(options.security),
-      certificates_(options.certificates),
-      on_users_(options.on_users),
-      logins_({.resource = "kafka_logins",
-               .description = "Kafka connections that have not authenticated yet",
+Admission::Admission(const Options& options, BudgetRegistry* budgets)
+    : options_(options),
+      logins_({.resource = options.label + "_logins",
+               .description = options.title + " connections that have not authenticated yet",
                .max_count = kMaxLogins},
               budgets),
-      connections_({.resource = "kafka_connections",
-                    .description = "Kafka connections",
+      connections_({.resource = options.label + "_connections",
+                    .description = options.title + " connections",
                     .max_count = options.max_connections,
-                    .setting = "kafka-max-connections"},
+                    .setting = options.max_connections_setting},
                    budgets),
-      buffers_({.resource = "kafka_buffers",
-                .description = "Kafka requests and responses in transit",
+      buffers_({.resource = options.label + "_buffers",
+                .description = options.title + " requests and responses in transit",
                 .max_bytes = kMaxBufferedBytes},
                budgets) {
-  if (options.certificates != nullptr) {
-    tls_.emplace(options.certificates, security_.kafka.client_certificates);
-  }
-}
-
-void Admission::ShareUsers(const std::vector<Fact>& facts) const {
-  for (const Fact& fact : facts) {
-    if (const auto* image = std::get_if<ImageSummary>(&fact); image != nullptr && on_users_) {
-      on_users_(image->credentials);
-    }
+  if (options.tls.folder != nullptr) {
+    tls_.emplace(options.tls);
   }
 }
 
 absl::StatusOr<SslHandle> Admission::Accept(const std::string& address, TimePoint now,
                                             Ticket& ticket) {
-  const bool needs_login = tls_.has_value() || security_.needs_login();
+  const bool needs_login = tls_.has_value() || options_.needs_login;
   Budget& budget = needs_login ? logins_ : connections_;
   KVORUM_ASSIGN_OR_RETURN(ticket.connection, budget.Acquire({.name = address}));
   if (needs_login) {
@@ -59,32 +48,23 @@ absl::StatusOr<SslHandle> Admission::Accept(const std::string& address, TimePoin
   return session;
 }
 
-absl::Status Admission::Identify(const SSL& session, Ticket& ticket, Origin& origin) {
+absl::StatusOr<std::optional<tls::Certificate>> Admission::Verify(const SSL& session,
+                                                                  Ticket& ticket) const {
   const std::vector<tls::Certificate> sent = PeerChainOf(&session);
   if (sent.empty()) {
-    return absl::OkStatus();
+    return std::optional<tls::Certificate>();
   }
   // The handshake has not seen the revocation lists.
-  ticket.chain = std::make_unique<PeerChain>(certificates_, sent, tls::Role::kClient);
+  ticket.chain = std::make_unique<PeerChain>(options_.tls.folder, sent, tls::Role::kClient);
   if (const std::string fault = ticket.chain->FindFault(std::chrono::system_clock::now());
       !fault.empty()) {
     return InvalidRequest(fault);
   }
   ticket.first_to_expire = FirstToExpireOf(ticket.chain->chain());
-  if (!security_.kafka.rechecks_certificates) {
+  if (!options_.rechecks_certificates) {
     ticket.chain = nullptr;
   }
-  if (security_.needs_login()) {
-    return absl::OkStatus();  // the login names the principal
-  }
-  const Reading<CertificateOwner> owner = KafkaOwnerOf(sent.front(), security_);
-  if (!owner.value.has_value()) {
-    return InvalidRequest(owner.why);
-  }
-  origin.principal = owner.value->principal;
-  origin.principal_alias = owner.value->principal_alias;
-  origin.broker = owner.value->broker_id;
-  return absl::OkStatus();
+  return std::optional(sent.front());
 }
 
 absl::Status Admission::EndLogin(BudgetOwner owner, Ticket& ticket) {
@@ -112,4 +92,4 @@ std::string Admission::WhyExpired(TimePoint now, const Ticket& ticket) {
   return ticket.chain == nullptr ? "" : ticket.chain->FindFault(std::chrono::system_clock::now());
 }
 
-}  // namespace kvorum::kafka
+}  // namespace kvorum::net

@@ -1,27 +1,21 @@
 #pragma once
 
 #include <cstddef>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "server/base/budget.h"
 #include "server/base/time.h"
-#include "server/config/security_settings.h"
-#include "server/kafka/front/ports.h"
-#include "server/kafka/net/kafka_listener.h"
-#include "server/kafka/net/tls_context.h"
+#include "server/net/tls_context.h"
 #include "server/security/peer_chain.h"
 
-namespace kvorum::kafka {
+namespace kvorum::net {
 
 // Decides which connections may stay open: it checks their certificates, and charges what they hold
-// to their owners. Batches and snapshots are shared by all responses, so they are not charged.
-// Owned by KafkaListener; Kafka loop only.
+// to their owners. Only the listener's loop may use it.
 class Admission {
  public:
   static constexpr size_t kMaxLogins = 1'000;
@@ -29,6 +23,16 @@ class Admission {
   static constexpr size_t kMaxBufferedBytes = size_t{256} << 20;
   // A frame up to this size is never refused, so heartbeats pass however full the buffers are.
   static constexpr size_t kSmallFrameBytes = size_t{4} << 10;
+
+  struct Options {
+    std::string label;  // starts the names of the budgets, such as "kafka"
+    std::string title;  // names the protocol in errors, such as "Kafka"
+    size_t max_connections = 0;
+    std::string max_connections_setting;
+    bool needs_login = false;           // clients authenticate even without TLS
+    bool rechecks_certificates = true;  // a connection ends when its certificate becomes invalid
+    TlsContext::Options tls;
+  };
 
   // The resources and the certificates of one connection.
   struct Ticket {
@@ -39,15 +43,12 @@ class Admission {
     std::optional<Validity> first_to_expire;  // of the client's certificates
   };
 
-  Admission(const KafkaListener::Options& options, BudgetRegistry* budgets);
-
-  // Passes the SCRAM users in `facts` to Options::on_users.
-  void ShareUsers(const std::vector<Fact>& facts) const;
+  Admission(const Options& options, BudgetRegistry* budgets);
 
   // Admits a new connection. Returns its TLS state, which is null on a listener without TLS.
   absl::StatusOr<SslHandle> Accept(const std::string& address, TimePoint now, Ticket& ticket);
-  // Adds the owner of the client's certificate, if it sent one, to `origin`.
-  absl::Status Identify(const SSL& session, Ticket& ticket, Origin& origin);
+  // Verifies the client's certificate after the handshake. Returns it, or nullopt if there is none.
+  absl::StatusOr<std::optional<tls::Certificate>> Verify(const SSL& session, Ticket& ticket) const;
   // Charges the connection to its principal, unless that was done before.
   absl::Status EndLogin(BudgetOwner owner, Ticket& ticket);
   // Never refuses `vital` bytes, such as the response to a committed write.
@@ -57,13 +58,11 @@ class Admission {
   static std::string WhyExpired(TimePoint now, const Ticket& ticket);
 
  private:
-  const SecuritySettings security_;
-  const std::shared_ptr<const CertificateFolder> certificates_;
-  const std::function<void(SharedImage<CredentialsImage>)> on_users_;
+  const Options options_;
   std::optional<TlsContext> tls_;
   Budget logins_;
   Budget connections_;
   Budget buffers_;
 };
 
-}  // namespace kvorum::kafka
+}  // namespace kvorum::net
