@@ -67,6 +67,26 @@ std::optional<HostPort> KafkaEndpoint(const ServerConfig& config) {
   return Reachable(config.kafka_advertised, *config.kafka_listener);
 }
 
+std::optional<HostPort> EtcdEndpoint(const ServerConfig& config) {
+  if (!config.etcd_listener.has_value()) {
+    return std::nullopt;
+  }
+  return Reachable(config.etcd_advertised, *config.etcd_listener);
+}
+
+bool EtcdHasTls(const ServerConfig& config) {
+  return config.etcd_tls_directory.empty() ? config.security.has_tls()
+                                           : config.etcd_tls_directory != "off";
+}
+
+std::string EtcdUrl(const ServerConfig& config) {
+  const std::optional<HostPort> endpoint = EtcdEndpoint(config);
+  if (!endpoint.has_value()) {
+    return "";
+  }
+  return (EtcdHasTls(config) ? "https://" : "http://") + endpoint->ToString();
+}
+
 std::vector<std::string> NamesOf(const ServerConfig& config) {
   std::vector<std::string> names = {ClientEndpoint(config).host, ControllerEndpoint(config).host};
   if (config.http_listener.has_value()) {

@@ -31,6 +31,9 @@ auto ListenersIn(Config& config) {
   if (config.kafka_listener.has_value()) {
     listeners.push_back({"kafka-listener", &*config.kafka_listener});
   }
+  if (config.etcd_listener.has_value()) {
+    listeners.push_back({"etcd-listener", &*config.etcd_listener});
+  }
   return listeners;
 }
 
@@ -46,6 +49,14 @@ HostPort ClientEndpoint(const ServerConfig& config);
 HostPort ControllerEndpoint(const ServerConfig& config);
 // Returns the address advertised to Kafka brokers, or nullopt without a Kafka listener.
 std::optional<HostPort> KafkaEndpoint(const ServerConfig& config);
+// Returns the address advertised to etcd's clients, or nullopt without an etcd listener.
+std::optional<HostPort> EtcdEndpoint(const ServerConfig& config);
+
+// Returns true if the etcd listener uses TLS.
+bool EtcdHasTls(const ServerConfig& config);
+// Returns the URL that MemberList reports for this node, such as "https://host:2379", or an empty
+// string without an etcd listener.
+std::string EtcdUrl(const ServerConfig& config);
 
 // Returns true if Kafka's protocol shares its address with the controllers' gRPC.
 inline bool SharesKafkaPort(const ServerConfig& config) {

@@ -58,6 +58,25 @@ absl::Status CheckKafka(const ServerConfig& config) {
   return absl::OkStatus();
 }
 
+absl::Status CheckEtcd(const ServerConfig& config) {
+  if (!config.etcd_listener.has_value()) {
+    return config.etcd_advertised.has_value()
+               ? InvalidRequest("etcd-advertised needs etcd-listener")
+               : absl::OkStatus();
+  }
+  if (config.kafka_listener.has_value()) {
+    return InvalidRequest(
+        "etcd-listener and kafka-listener exclude each other, because a hand-back to Kafka could "
+        "not keep the tenants; use a separate cluster for each");
+  }
+  if (EtcdHasTls(config) && !config.security.has_tls()) {
+    return InvalidRequest(
+        "etcd-tls-directory needs tls-directory, because without it any client of client-listener "
+        "can read and rebind the tenants");
+  }
+  return absl::OkStatus();
+}
+
 absl::Status CheckAdvertised(std::string_view key, const std::optional<HostPort>& address) {
   if (address.has_value() && address->port == 0) {
     return InvalidRequest(fmt::format("{} must name a port, not 0", key));
@@ -153,7 +172,9 @@ absl::Status ValidateRelations(const ServerConfig& config) {
   KVORUM_RETURN_IF_ERROR(CheckAdvertised("client-advertised", config.client_advertised));
   KVORUM_RETURN_IF_ERROR(CheckAdvertised("controller-advertised", config.controller_advertised));
   KVORUM_RETURN_IF_ERROR(CheckAdvertised("kafka-advertised", config.kafka_advertised));
+  KVORUM_RETURN_IF_ERROR(CheckAdvertised("etcd-advertised", config.etcd_advertised));
   KVORUM_RETURN_IF_ERROR(CheckKafka(config));
+  KVORUM_RETURN_IF_ERROR(CheckEtcd(config));
   // A follower must be able to miss one whole long poll without calling an election.
   if (config.quorum_fetch_timeout <= 2 * config.quorum_fetch_max_wait) {
     return InvalidRequest(fmt::format(

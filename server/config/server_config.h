@@ -54,6 +54,12 @@ struct ServerConfig {
   std::optional<Uuid> kafka_directory_id;
   std::map<int32_t, HostPort> static_voters;
 
+  std::optional<HostPort> etcd_listener;    // absent: none
+  std::optional<HostPort> etcd_advertised;  // absent: the listener or host name
+  std::string etcd_tls_directory;           // empty: as for gRPC clients; "off": plaintext
+  int64_t etcd_max_request_bytes = 3 << 19;
+  int64_t etcd_max_txn_ops = 128;
+
   SecuritySettings security;
 
   Duration quorum_election_timeout = std::chrono::milliseconds(500);

@@ -279,6 +279,17 @@ absl::Status SetLogFormat(const Setting& setting, std::string_view text, ServerC
 
 std::string GetLogFormat(const ServerConfig& config) { return config.logs_json ? "json" : "text"; }
 
+absl::Status SetEtcdTlsDirectory(const Setting& setting, std::string_view text,
+                                 ServerConfig& config) {
+  const std::string_view path = Unquote(text);
+  if (path.size() > kMaxTextBytes || path.find('\0') != std::string_view::npos) {
+    return RefuseValue(setting, text,
+                       fmt::format("off, or a path of up to {} bytes", kMaxTextBytes));
+  }
+  config.etcd_tls_directory = ParseSwitch(text) == false ? "off" : path;
+  return absl::OkStatus();
+}
+
 constexpr int64_t kDayMs = 86'400'000;
 constexpr int64_t kMiB = 1 << 20;
 
@@ -371,6 +382,18 @@ constexpr auto kSettings = std::to_array<Setting>({
         "kafka-client-listener",
         "Read disk sizes on the Kafka brokers' listener of this name; empty: the first one with "
         "the client's protocol"),
+    OptionalAddressSetting<&C::etcd_listener>(
+        "etcd-listener", "Serve etcd's v3 API to the tenants on this host:port; off: disabled"),
+    OptionalAddressSetting<&C::etcd_advertised>(
+        "etcd-advertised",
+        "Advertise this host:port to etcd's clients; off: derived from etcd-listener"),
+    {"etcd-tls-directory",
+     "Use a separate TLS directory for etcd-listener; empty: tls-directory; off: plaintext",
+     [](const ServerConfig& config) { return config.etcd_tls_directory; }, SetEtcdTlsDirectory},
+    NumberSetting<&C::etcd_max_request_bytes>(
+        "etcd-max-request-bytes", "Limit the size of a request on etcd-listener", 1024, 3 * kMiB),
+    NumberSetting<&C::etcd_max_txn_ops>(
+        "etcd-max-txn-ops", "Limit the operations of a transaction on etcd-listener", 1, 1000),
     SwitchSetting<&C::topic_deletion>(
         "topic-deletion",
         "Allow clients to delete topics, on every listener (delete.topic.enable)"),
