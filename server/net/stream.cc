@@ -1,17 +1,35 @@
 #include "server/net/stream.h"
 
+#include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <asio/post.hpp>
 #include <asio/read.hpp>
 #include <asio/write.hpp>
+#include <cerrno>
 #include <utility>
 
 #include "server/net/tcp_probes.h"
 
 namespace kvorum::net {
+
+std::optional<asio::ip::tcp::socket> AdoptSocket(asio::io_context& io, int fd) {
+  sockaddr_storage bound{};
+  socklen_t size = sizeof(bound);
+  ::getsockname(fd, reinterpret_cast<sockaddr*>(&bound), &size);
+  asio::ip::tcp::socket socket(io);
+  asio::error_code error;
+  socket.assign(bound.ss_family == AF_INET6 ? asio::ip::tcp::v6() : asio::ip::tcp::v4(), fd, error);
+  if (error) {
+    ::close(fd);
+    return std::nullopt;
+  }
+  return socket;
+}
 
 Stream::Stream(asio::ip::tcp::socket socket, SslHandle tls)
     : socket_(std::move(socket)), fd_(socket_.native_handle()), tls_(std::move(tls)) {
@@ -119,6 +137,101 @@ void Stream::Drive(std::function<int()> step, Done done) {
   }
   asio::post(executor(),
              [this, error, done = std::move(done)] { done(error == SSL_ERROR_NONE && is_open()); });
+}
+
+void Stream::EnableDuplex(size_t max_unsent_bytes) {
+  for (const auto& [option, value] :
+       {std::pair(TCP_NOTSENT_LOWAT, static_cast<int>(max_unsent_bytes)),
+        {TCP_KEEPIDLE, 60},
+        {TCP_KEEPINTVL, 5},
+        {TCP_KEEPCNT, 4}}) {
+    ::setsockopt(fd_, IPPROTO_TCP, option, &value, sizeof(value));
+  }
+  if (tls_ != nullptr) {
+    SSL_set_mode(tls_.get(), SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+    SSL_set_read_ahead(tls_.get(), 1);
+  }
+}
+
+bool Stream::MayRetry(int error) {
+  if (error == SSL_ERROR_SSL) {
+    tls_error_ = ExplainTlsError(*tls_);
+  }
+  return error == SSL_ERROR_NONE || error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE;
+}
+
+std::optional<size_t> Stream::ReadSome(std::span<char> buffer) {
+  if (!is_open() || !MayRetry(read_result_)) {
+    return std::nullopt;
+  }
+  if (tls_ == nullptr) {
+    const ssize_t size = ::recv(fd_, buffer.data(), buffer.size(), MSG_DONTWAIT);
+    if (size < 0 && (errno == EAGAIN || errno == EINTR)) {
+      return 0;
+    }
+    return size > 0 ? std::optional(static_cast<size_t>(size)) : std::nullopt;
+  }
+  ERR_clear_error();
+  size_t total = 0;
+  do {
+    size_t size = 0;
+    const int result = SSL_read_ex(tls_.get(), &buffer[total], buffer.size() - total, &size);
+    read_result_ = result == 1 ? SSL_ERROR_NONE : SSL_get_error(tls_.get(), result);
+    total += result == 1 ? size : 0;
+  } while (read_result_ == SSL_ERROR_NONE && total < buffer.size());
+  if (MayRetry(read_result_)) {
+    return total;
+  }
+  read_result_ = SSL_ERROR_ZERO_RETURN;  // the next call reports the end
+  return total > 0 ? std::optional(total) : std::nullopt;
+}
+
+std::optional<size_t> Stream::WriteSome(std::string_view bytes) {
+  if (!is_open()) {
+    return std::nullopt;
+  }
+  if (tls_ == nullptr) {
+    const ssize_t size = ::send(fd_, bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (size < 0 && (errno == EAGAIN || errno == EINTR)) {
+      return 0;
+    }
+    return size >= 0 ? std::optional(static_cast<size_t>(size)) : std::nullopt;
+  }
+  ERR_clear_error();
+  size_t total = 0;
+  do {
+    size_t size = 0;
+    const int result = SSL_write_ex(tls_.get(), &bytes[total], bytes.size() - total, &size);
+    write_result_ = result == 1 ? SSL_ERROR_NONE : SSL_get_error(tls_.get(), result);
+    total += result == 1 ? size : 0;
+  } while (write_result_ == SSL_ERROR_NONE && total < bytes.size());
+  return MayRetry(write_result_) ? std::optional(total) : std::nullopt;
+}
+
+void Stream::Wait(bool to_write, Done done) {
+  socket_.async_wait(
+      to_write ? asio::socket_base::wait_write : asio::socket_base::wait_read,
+      [this, done = std::move(done)](const asio::error_code& error) { done(!error && is_open()); });
+}
+
+void Stream::WaitToRead(Done done) {
+  if (read_result_ == SSL_ERROR_WANT_READ || read_result_ == SSL_ERROR_WANT_WRITE) {
+    return Wait(read_result_ == SSL_ERROR_WANT_WRITE, std::move(done));
+  }
+  // OpenSSL may hold bytes that the socket no longer reports.
+  asio::post(executor(), [this, done = std::move(done)] { done(is_open()); });
+}
+
+void Stream::WaitToWrite(Done done) { Wait(write_result_ != SSL_ERROR_WANT_READ, std::move(done)); }
+
+void Stream::EndWriting() {
+  if (!is_open() || std::exchange(has_ended_writing_, true)) {
+    return;
+  }
+  if (tls_ != nullptr) {
+    SSL_shutdown(tls_.get());
+  }
+  ::shutdown(fd_, SHUT_WR);
 }
 
 bool Stream::HasHungUp() const {

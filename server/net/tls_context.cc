@@ -34,6 +34,23 @@ int VerifyClientAsJava(X509_STORE_CTX* store, void* /*argument*/) {
   return 0;
 }
 
+// Chooses the first of the listener's protocols that the client offers.
+int SelectProtocol(SSL* /*session*/, const unsigned char** chosen, unsigned char* chosen_size,
+                   const unsigned char* offered, unsigned int offered_size, void* options) {
+  for (const std::string& protocol : static_cast<TlsContext::Options*>(options)->protocols) {
+    // Each name follows its length, and OpenSSL has validated the list.
+    for (size_t at = 0; at < offered_size; at += 1 + offered[at]) {
+      if (protocol ==
+          std::string_view(reinterpret_cast<const char*>(offered + at + 1), offered[at])) {
+        *chosen = offered + at + 1;
+        *chosen_size = offered[at];
+        return SSL_TLSEXT_ERR_OK;
+      }
+    }
+  }
+  return SSL_TLSEXT_ERR_NOACK;
+}
+
 }  // namespace
 
 void TlsContext::Load() {
@@ -46,6 +63,7 @@ void TlsContext::Load() {
     return;
   }
   SSL_CTX_set_app_data(context.get(), &options_);
+  SSL_CTX_set_alpn_select_cb(context.get(), &SelectProtocol, &options_);
   SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION);
   SSL_CTX_set_mode(context.get(), SSL_MODE_RELEASE_BUFFERS);
   if (identity_->follows_java) {

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "client/common/tls/identity.h"
 #include "client/common/tls/openssl_handles.h"
@@ -22,6 +23,7 @@ class TlsContext {
     std::string listener;                             // the name of its setting, for the log
     std::shared_ptr<const CertificateFolder> folder;  // null on a listener without TLS
     ClientCertificates clients = ClientCertificates::kOptional;
+    std::vector<std::string> protocols = {};  // for ALPN, the preferred one first
     // These explain a failed handshake in the terms of the listener's clients.
     std::string plaintext_error = "the peer sent plaintext, but this listener needs TLS";
     std::string no_certificate_error = "the peer sent no certificate";

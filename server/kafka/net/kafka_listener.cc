@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 #include <pthread.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <asio/io_context.hpp>
@@ -125,18 +124,10 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
   }
 
   void Adopt(int fd) {
-    sockaddr_storage bound{};
-    socklen_t size = sizeof(bound);
-    ::getsockname(fd, reinterpret_cast<sockaddr*>(&bound), &size);
-    asio::ip::tcp::socket socket(io_);
-    asio::error_code error;
-    socket.assign(bound.ss_family == AF_INET6 ? asio::ip::tcp::v6() : asio::ip::tcp::v4(), fd,
-                  error);
-    if (error) {
-      ::close(fd);
-      return;
+    if (std::optional<asio::ip::tcp::socket> socket = net::AdoptSocket(io_, fd)) {
+      asio::post(io_,
+                 [this, adopted = *std::move(socket)]() mutable { Admit(std::move(adopted)); });
     }
-    asio::post(io_, [this, adopted = std::move(socket)]() mutable { Admit(std::move(adopted)); });
   }
 
   void Start() {
