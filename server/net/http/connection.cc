@@ -1,0 +1,186 @@
+#include "server/net/http/connection.h"
+
+#include <asio/post.hpp>
+#include <optional>
+#include <utility>
+
+#include "server/base/errors.h"
+
+namespace kvorum::http {
+
+Connection::Connection(asio::ip::tcp::socket socket, SslHandle tls, Session::Context context,
+                       Buffers& buffers, Callbacks callbacks)
+    : stream_(std::move(socket), std::move(tls)),
+      context_(std::move(context)),
+      buffers_(buffers),
+      callbacks_(std::move(callbacks)) {
+  context_.on_output = [this] { ScheduleFlush(); };
+  stream_.EnableDuplex(kMaxUnsentBytes);
+}
+
+void Connection::Start() {
+  if (stream_.tls() == nullptr) {
+    return OnReady();
+  }
+  stream_.Handshake(
+      [this, self = shared_from_this()](bool ok) { ok ? OnReady() : Close(stream_.tls_error()); });
+}
+
+void Connection::OnReady() {
+  if (const absl::Status status = callbacks_.on_ready(context_.peer); !status.ok()) {
+    return Close(MessageOf(status));
+  }
+  first_bytes_timer_.Restart();
+  Read();
+}
+
+void Connection::Read() {
+  const std::optional<size_t> size = stream_.ReadSome(buffers_.input);
+  if (!size.has_value()) {
+    return Close(stream_.tls_error());
+  }
+  if (*size > 0 && !has_ended_) {
+    Receive({buffers_.input.data(), *size});
+  }
+  ReadWhenWanted();
+}
+
+void Connection::ReadWhenWanted() {
+  if (is_reading_ || (session_ != nullptr && !session_->wants_input())) {
+    return;
+  }
+  is_reading_ = true;
+  stream_.WaitToRead([this, self = shared_from_this()](bool ok) {
+    is_reading_ = false;
+    ok ? Read() : Close("");
+  });
+}
+
+void Connection::Receive(std::string_view bytes) {
+  std::string joined;
+  if (session_ == nullptr) {
+    joined = std::exchange(first_bytes_, "").append(bytes);
+    bytes = joined;
+    session_ = NewSession(context_, bytes);
+    if (session_ == nullptr) {
+      first_bytes_ = bytes;
+      return;
+    }
+    first_bytes_timer_.Stop();
+  }
+  session_->Receive(bytes);
+  ScheduleFlush();
+}
+
+void Connection::ScheduleFlush() {
+  if (!stream_.is_open() || std::exchange(is_flush_scheduled_, true)) {
+    return;
+  }
+  asio::post(stream_.executor(), [this, self = shared_from_this()] {
+    is_flush_scheduled_ = false;
+    Flush();
+  });
+}
+
+void Connection::Flush() {
+  if (!stream_.is_open()) {
+    return;
+  }
+  if (!is_blocked_ && !Write()) {
+    return Close(stream_.tls_error());
+  }
+  if (session_ != nullptr && session_->is_done()) {
+    EndSession();
+  }
+  if (has_ended_ && unsent_.empty()) {
+    // Closing a socket with unread input resets the connection, and the client can then lose the
+    // last response. So the client gets some time to close first.
+    stream_.EndWriting();
+  }
+  const size_t held = unsent_.size() + (session_ == nullptr ? 0 : session_->unsent_bytes());
+  if (std::exchange(reserved_bytes_, held) != held) {
+    if (const absl::Status status = callbacks_.reserve(held); !status.ok()) {
+      return Close(MessageOf(status));
+    }
+  }
+  ReadWhenWanted();
+}
+
+bool Connection::Write() {
+  std::string_view bytes = unsent_;
+  const bool is_retry = !bytes.empty();
+  if (!is_retry && session_ != nullptr) {
+    buffers_.output.clear();
+    session_->Produce(buffers_.output);
+    bytes = buffers_.output;
+  }
+  if (bytes.empty()) {
+    return true;
+  }
+  const std::optional<size_t> written = stream_.WriteSome(bytes);
+  if (!written.has_value()) {
+    return false;
+  }
+  const bool may_have_more = is_retry || bytes.size() >= kMaxUnsentBytes;
+  std::string(bytes.substr(*written)).swap(unsent_);
+  if (has_ended_ && *written > 0) {
+    end_timer_.Restart();
+  }
+  if (!unsent_.empty()) {
+    is_blocked_ = true;
+    stream_.WaitToWrite([this, self = shared_from_this()](bool ok) {
+      is_blocked_ = false;
+      ok ? Flush() : Close("");
+    });
+  } else if (may_have_more) {
+    ScheduleFlush();
+  }
+  return true;
+}
+
+void Connection::EndSession() {
+  has_ended_ = true;
+  problem_ = session_->problem();
+  session_.reset();
+  end_timer_.Restart();
+}
+
+void Connection::Tick(TimePoint now) {
+  const Limits& limits = context_.limits;
+  // A client that has done something wrong gets no more time to read than to close.
+  const bool may_read = !unsent_.empty() && problem_.empty();
+  if (session_ != nullptr) {
+    session_->Tick(now);
+  } else if (first_bytes_timer_.HasExpired(now, limits.head)) {
+    Close("");
+  } else if (end_timer_.HasExpired(now, may_read ? limits.send : limits.linger)) {
+    Close(may_read ? TookTooLong("reading the response", limits.send) : "");
+  }
+}
+
+void Connection::Shutdown() {
+  // Clients with idle connections do not notice the end, so the server cannot wait for them.
+  context_.limits.linger = Duration::zero();
+  if (session_ != nullptr) {
+    session_->Shutdown();
+  } else if (!has_ended_) {
+    Close("");
+  }
+}
+
+void Connection::Close(std::string problem) {
+  if (!stream_.is_open()) {
+    return;
+  }
+  stream_.Close();
+  if (session_ != nullptr) {
+    EndSession();
+  }
+  if (problem_.empty()) {
+    problem_ = std::move(problem);
+  }
+  asio::post(stream_.executor(),
+             [this, self = shared_from_this()] { callbacks_.on_closed(problem_); });
+}
+
+}  // namespace kvorum::http

@@ -1,0 +1,269 @@
+#include "server/net/http/server.h"
+
+#include <fmt/format.h>
+#include <pthread.h>
+#include <unistd.h>
+
+#include <asio/io_context.hpp>
+#include <asio/post.hpp>
+#include <asio/steady_timer.hpp>
+#include <atomic>
+#include <csignal>
+#include <ctime>
+#include <list>
+#include <thread>
+#include <utility>
+
+#include "server/base/errors.h"
+#include "server/base/log.h"
+#include "server/base/status_macros.h"
+#include "server/net/admission.h"
+#include "server/net/connection_acceptor.h"
+#include "server/net/http/connection.h"
+#include "server/net/listening_sockets.h"
+#include "server/runtime/clock.h"
+#include "server/security/certificate_owner.h"
+
+namespace kvorum::http {
+namespace {
+
+constexpr Duration kStoppingTick = std::chrono::milliseconds(20);
+constexpr Duration kLogInterval = std::chrono::seconds(10);
+// More problems within one log interval are counted in a single line.
+constexpr int64_t kMaxLogLines = 20;
+
+net::Admission::Options AdmissionOptionsOf(const Server::Options& options) {
+  return {.label = options.name,
+          .title = options.name,
+          .max_connections = options.max_connections,
+          .max_connections_setting = options.max_connections_setting,
+          .tls = {.listener = options.name + "-listener",
+                  .folder = options.certificates,
+                  .clients = ClientCertificates::kOptional,
+                  .protocols = {"h2", "http/1.1"},
+                  .plaintext_error = "the client sent plaintext, but this listener needs TLS; "
+                                     "give the client an https:// URL"}};
+}
+
+}  // namespace
+
+class Server::Loop {
+ public:
+  explicit Loop(Options options)
+      : options_(std::move(options)), admission_(AdmissionOptionsOf(options_), options_.budgets) {
+    ScheduleTick();
+    thread_ = std::thread([this] {
+      ::pthread_setname_np(::pthread_self(), ("kv-" + options_.name).c_str());
+      sigset_t broken_pipe{};  // OpenSSL writes without MSG_NOSIGNAL
+      sigaddset(&broken_pipe, SIGPIPE);
+      ::pthread_sigmask(SIG_BLOCK, &broken_pipe, nullptr);
+      io_.run();
+    });
+  }
+
+  absl::Status Listen(const std::string& address, Handler& handler) {
+    const std::string setting = options_.name + "-listener";
+    KVORUM_ASSIGN_OR_RETURN(ListeningSockets sockets, ListeningSockets::Open(setting, address));
+    port_ = sockets.port();
+    // Admission limits the connections, and the acceptor leaves descriptors for storage and peers.
+    acceptor_ = std::make_unique<ConnectionAcceptor>(
+        setting, std::move(sockets),
+        ConnectionLimits{.connections = INT32_MAX, .kept_descriptors = 256},
+        [this, &handler](int fd) { Post([this, &handler, fd] { Admit(fd, handler); }); });
+    return absl::OkStatus();
+  }
+
+  uint16_t port() const { return port_; }
+
+  void Stop() {
+    if (!thread_.joinable()) {
+      return;
+    }
+    acceptor_.reset();
+    Post([this] {
+      stop_deadline_ = ReadSteadyTime() + options_.limits.shutdown;
+      for (const Client& client : clients_) {
+        client.connection->Shutdown();
+      }
+      ScheduleTick();
+      StopIfDrained();
+    });
+    thread_.join();
+  }
+
+  void Post(Task task) { asio::post(io_, std::move(task)); }
+
+  void RunAfter(Duration delay, Task task) {
+    auto timer = std::make_unique<asio::steady_timer>(io_, delay);
+    asio::steady_timer& started = *timer;
+    started.async_wait([timer = std::move(timer),
+                        task = std::move(task)](const asio::error_code&) mutable { task(); });
+  }
+
+  Numbers numbers() const {
+    return {connection_count_, rejections_, handshake_failures_, busy_time_, delay_};
+  }
+
+ private:
+  struct Client {
+    std::shared_ptr<Connection> connection;
+    std::string address;
+    std::string owner;  // in the budgets: the certificate's principal, or else the address
+    net::Admission::Ticket ticket;
+    bool is_ready = false;  // the TLS handshake is complete
+  };
+  using ClientPosition = std::list<Client>::iterator;
+
+  void Admit(int fd, Handler& handler) {
+    Client client;
+    client.owner = client.address = PeerAddressOf(fd);
+    absl::StatusOr<SslHandle> tls =
+        admission_.Accept(client.address, ReadSteadyTime(), client.ticket);
+    if (!tls.ok()) {
+      Report(
+          fmt::format("refused a connection from {}: {}", client.address, MessageOf(tls.status())));
+      ::close(fd);
+      return;
+    }
+    std::optional<asio::ip::tcp::socket> socket = net::AdoptSocket(io_, fd);
+    if (!socket.has_value()) {
+      return;
+    }
+    const auto at = clients_.insert(clients_.end(), std::move(client));
+    connection_count_ = std::ssize(clients_);
+    at->connection = std::make_shared<Connection>(
+        *std::move(socket), *std::move(tls),
+        Session::Context{
+            .handler = handler, .limits = options_.limits, .peer = {.address = at->address}},
+        buffers_,
+        Connection::Callbacks{
+            .on_ready = [this, at](Peer& peer) { return Identify(*at, peer); },
+            .reserve = [this, at](size_t bytes) { return Reserve(*at, bytes); },
+            .on_closed = [this, at](std::string_view problem) { OnClosed(at, problem); }});
+    at->connection->Start();
+  }
+
+  absl::Status Identify(Client& client, Peer& peer) {
+    if (const SSL* tls = client.connection->stream().tls()) {
+      KVORUM_ASSIGN_OR_RETURN(const auto certificate, admission_.Verify(*tls, client.ticket));
+      if (certificate.has_value()) {
+        const Reading<CertificateOwner> owner = OwnerOf(*certificate, options_.security);
+        if (!owner.value.has_value()) {
+          return InvalidRequest(owner.why);
+        }
+        client.owner = peer.principal = owner.value->principal;
+      }
+    }
+    client.is_ready = true;
+    return admission_.EndLogin({.name = client.owner}, client.ticket);
+  }
+
+  // A client that is catching up is never refused, whatever others hold.
+  absl::Status Reserve(Client& client, size_t bytes) {
+    const bool shrinks = bytes <= client.ticket.buffer.amount().bytes;
+    return admission_.Buffer({.name = client.owner}, bytes, /*vital=*/shrinks, client.ticket);
+  }
+
+  void OnClosed(ClientPosition client, std::string_view problem) {
+    if (!problem.empty()) {
+      handshake_failures_ += client->is_ready ? 0 : 1;
+      Report(fmt::format("closed a connection from {}: {}", client->address, problem));
+    }
+    clients_.erase(client);
+    connection_count_ = std::ssize(clients_);
+    StopIfDrained();
+  }
+
+  void StopIfDrained() {
+    if (stop_deadline_ != kNever && clients_.empty()) {
+      io_.stop();
+    }
+  }
+
+  void Report(std::string_view problem) {
+    ++rejections_;
+    if (++recent_problems_ <= kMaxLogLines) {
+      LogLine(LogLevel::kWarning, options_.name, problem);
+    }
+  }
+
+  void ScheduleTick() {
+    tick_timer_.expires_after(stop_deadline_ == kNever ? options_.limits.tick : kStoppingTick);
+    tick_timer_.async_wait([this](const asio::error_code& cancelled) {
+      if (!cancelled) {
+        Measure();
+        Tick(ReadSteadyTime());
+        ScheduleTick();
+      }
+    });
+  }
+
+  // A timer waits for the loop as long as a request does, so its lateness is the loop's delay.
+  void Measure() {
+    timespec cpu{};
+    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &cpu);
+    busy_time_ = std::chrono::seconds(cpu.tv_sec) + std::chrono::nanoseconds(cpu.tv_nsec);
+    delay_ = std::max<Duration>(std::chrono::steady_clock::now() - tick_timer_.expiry(), {});
+  }
+
+  void Tick(TimePoint now) {
+    if (now >= log_interval_end_) {
+      log_interval_end_ = now + kLogInterval;
+      if (const int64_t problems = std::exchange(recent_problems_, 0); problems > kMaxLogLines) {
+        LogWarning(options_.name, "{} more problems with connections were not logged",
+                   problems - kMaxLogLines);
+      }
+    }
+    std::optional<Validity> first_to_expire;
+    for (const Client& client : clients_) {
+      first_to_expire = Earlier(first_to_expire, client.ticket.first_to_expire);
+      std::string why = net::Admission::WhyExpired(now, client.ticket);
+      if (!why.empty() || now >= stop_deadline_) {
+        client.connection->Close(std::move(why));
+      } else {
+        client.connection->Tick(now);
+      }
+    }
+    if (options_.on_first_expiry != nullptr) {
+      options_.on_first_expiry(first_to_expire);
+    }
+  }
+
+  const Options options_;
+  net::Admission admission_;
+  Connection::Buffers buffers_;
+  asio::io_context io_{1};
+  asio::steady_timer tick_timer_{io_};
+  std::unique_ptr<ConnectionAcceptor> acceptor_;
+  uint16_t port_ = 0;
+  std::list<Client> clients_;
+  TimePoint stop_deadline_ = kNever;
+  TimePoint log_interval_end_{};
+  int64_t recent_problems_ = 0;
+  std::atomic<int64_t> connection_count_ = 0;
+  std::atomic<int64_t> rejections_ = 0;
+  std::atomic<int64_t> handshake_failures_ = 0;
+  std::atomic<Duration> busy_time_{};
+  std::atomic<Duration> delay_{};
+  std::thread thread_;
+};
+
+Server::Server(Options options) : loop_(std::make_unique<Loop>(std::move(options))) {}
+
+Server::~Server() { Stop(); }
+
+absl::Status Server::Listen(const std::string& address, Handler& handler) {
+  return loop_->Listen(address, handler);
+}
+
+uint16_t Server::port() const { return loop_->port(); }
+
+void Server::Stop() { loop_->Stop(); }
+
+void Server::Post(Task task) { loop_->Post(std::move(task)); }
+
+void Server::RunAfter(Duration delay, Task task) { loop_->RunAfter(delay, std::move(task)); }
+
+Server::Numbers Server::numbers() const { return loop_->numbers(); }
+
+}  // namespace kvorum::http

@@ -1,0 +1,76 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "server/base/budget.h"
+#include "server/base/time.h"
+#include "server/config/security_settings.h"
+#include "server/net/http/handler.h"
+#include "server/net/http/limits.h"
+#include "server/security/certificate_folder.h"
+#include "server/security/validity.h"
+
+namespace kvorum::http {
+
+// Serves HTTP/1.1 and HTTP/2 on one port, on a thread of its own, the loop.
+class Server {
+ public:
+  using Task = absl::AnyInvocable<void()>;
+
+  struct Options {
+    // Such as "etcd". The setting is NAME-listener, and the name also labels the log and budgets.
+    std::string name;
+    SecuritySettings security;                              // names the owners of certificates
+    std::shared_ptr<const CertificateFolder> certificates;  // null for plaintext
+    size_t max_connections = 10'000;
+    std::string max_connections_setting;
+    BudgetRegistry* budgets = nullptr;  // optional
+    Limits limits;
+    // Regularly receives the connected clients' certificate that expires first, on the loop.
+    std::function<void(std::optional<Validity>)> on_first_expiry = nullptr;
+  };
+
+  struct Numbers {
+    int64_t connections = 0;
+    int64_t rejections = 0;  // connections that were refused or cut off, since the start
+    int64_t handshake_failures = 0;
+    Duration busy_time{};  // the CPU time of the loop
+    Duration delay{};      // for which the loop has recently kept an event waiting
+  };
+
+  // Starts the loop.
+  explicit Server(Options options);
+  ~Server();
+  Server(const Server&) = delete;
+  Server& operator=(const Server&) = delete;
+
+  // Opens the port. `address` is host:port, and `handler` must live until Stop returns.
+  // REQUIRES: no earlier call has succeeded.
+  absl::Status Listen(const std::string& address, Handler& handler);
+  // Returns the port that Listen opened.
+  uint16_t port() const;
+  // Closes the port, gives open requests Limits::shutdown to finish, cancels the rest, and ends the
+  // loop. Tasks that have not run by then are dropped. Idempotent; not on the loop.
+  void Stop();
+
+  // Runs `task` on the loop. Any thread. The loop polls the sockets between a task and those that
+  // it posts, so posting is a way to yield.
+  void Post(Task task);
+  // Runs `task` on the loop after `delay`. Only on the loop.
+  void RunAfter(Duration delay, Task task);
+
+  Numbers numbers() const;  // any thread
+
+ private:
+  class Loop;  // keeps Asio out of this header
+  const std::unique_ptr<Loop> loop_;
+};
+
+}  // namespace kvorum::http
