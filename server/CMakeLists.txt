@@ -3,7 +3,7 @@ foreach(folder base config raft metadata leader shards controller publish backup
   add_subdirectory(${folder})
 endforeach()
 kvorum_precompile(kvorum_node_precompiled HEADERS server/runtime/node_runner.h DEPS kvorum_client_headers kvorum_base)
-foreach(folder node runtime net offline observability rpc kafka admin faults bootstrap kafka/take_over daemon cmd)
+foreach(folder node runtime net net/http etcd/gateway etcd/listener offline observability rpc kafka admin faults bootstrap kafka/take_over daemon cmd)
   add_subdirectory(${folder})
 endforeach()
 # No daemon with known bugs, not even by accident.

@@ -1,0 +1,2 @@
+kvorum_library(kvorum_etcd_gateway DEPS kvorum_etcd_api kvorum_http_protocols kvorum_server_protos
+                                        absl::flat_hash_map absl::strings ZLIB::ZLIB)

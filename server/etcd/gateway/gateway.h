@@ -1,0 +1,39 @@
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string_view>
+
+#include "server/base/budget.h"
+#include "server/etcd/api/call.h"
+#include "server/net/http/handler.h"
+
+namespace kvorum::etcd {
+
+// Returns the name of a method in etcd's schema, such as "LeaseGrant", or "Health".
+std::string_view NameOf(Method method);
+
+// Translates gRPC and etcd's JSON API into the calls of a Service, and answers the version and the
+// health checks. Only the etcd loop may use it.
+class Gateway final : public http::Handler {
+ public:
+  // As in etcd, a request may exceed its limit by this much before the gateway refuses to read it.
+  // Below that, the Service refuses it as "request is too large".
+  static constexpr size_t kRequestSlackBytes = size_t{512} << 10;
+
+  Gateway(Service& service, size_t max_request_bytes);
+
+  std::unique_ptr<http::Exchange> Open(const http::Request& request,
+                                       http::Response& response) override;
+
+ private:
+  std::unique_ptr<http::Exchange> OpenGrpc(const http::Request& request, http::Response& response);
+  std::unique_ptr<http::Exchange> OpenJson(const http::Request& request, std::string_view path,
+                                           http::Response& response);
+
+  Service& service_;
+  const size_t max_message_bytes_;
+  Budget health_calls_;  // of grpc.health.v1, which belong to no tenant
+};
+
+}  // namespace kvorum::etcd

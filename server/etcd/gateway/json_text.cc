@@ -1,0 +1,182 @@
+#include "server/etcd/gateway/json_text.h"
+
+#include <fmt/format.h>
+#include <google/protobuf/descriptor.h>
+#include <google/protobuf/util/json_util.h>
+
+#include <algorithm>
+#include <iterator>
+#include <memory>
+#include <vector>
+
+#include "absl/strings/escaping.h"
+#include "client/common/text/utf8.h"
+#include "server/base/check.h"
+
+namespace kvorum::etcd {
+namespace {
+
+using google::protobuf::FieldDescriptor;
+using google::protobuf::Message;
+
+constexpr size_t kMaxShownErrorBytes = 300;
+
+// Protobuf's versions return different types of strings.
+std::string_view ViewOfText(const auto& text) { return {text.data(), text.size()}; }
+
+// Reads a singular field, or the element `index` of a repeated one.
+struct FieldValue {
+  template <typename Value, typename Singular, typename Repeated>
+  Value Get(Singular singular, Repeated repeated) const {
+    return field.is_repeated() ? (message.GetReflection()->*repeated)(message, &field, index)
+                               : (message.GetReflection()->*singular)(message, &field);
+  }
+
+  const Message& message;
+  const FieldDescriptor& field;
+  int index = 0;
+};
+
+void AppendTextValue(const FieldValue& value, std::string& out) {
+  const auto& [message, field, index] = value;
+  std::string scratch;
+  const std::string& text =
+      field.is_repeated()
+          ? message.GetReflection()->GetRepeatedStringReference(message, &field, index, &scratch)
+          : message.GetReflection()->GetStringReference(message, &field, &scratch);
+  if (field.type() == FieldDescriptor::TYPE_BYTES) {
+    out.append("\"").append(absl::Base64Escape(text)).append("\"");
+  } else {
+    AppendJsonString(text, out);
+  }
+}
+
+void AppendFieldValue(const FieldValue& value, std::string& out) {
+  using R = google::protobuf::Reflection;
+  const auto& [message, field, index] = value;
+  const auto to = std::back_inserter(out);
+  switch (field.cpp_type()) {
+    case FieldDescriptor::CPPTYPE_INT64:
+      fmt::format_to(to, "\"{}\"", value.Get<int64_t>(&R::GetInt64, &R::GetRepeatedInt64));
+      return;
+    case FieldDescriptor::CPPTYPE_UINT64:
+      fmt::format_to(to, "\"{}\"", value.Get<uint64_t>(&R::GetUInt64, &R::GetRepeatedUInt64));
+      return;
+    case FieldDescriptor::CPPTYPE_BOOL:
+      out += value.Get<bool>(&R::GetBool, &R::GetRepeatedBool) ? "true" : "false";
+      return;
+    case FieldDescriptor::CPPTYPE_ENUM: {
+      const int number = value.Get<int>(&R::GetEnumValue, &R::GetRepeatedEnumValue);
+      const auto* known = field.enum_type()->FindValueByNumber(number);
+      out += known == nullptr ? std::to_string(number)
+                              : fmt::format("\"{}\"", ViewOfText(known->name()));
+      return;
+    }
+    case FieldDescriptor::CPPTYPE_STRING:
+      return AppendTextValue(value, out);
+    case FieldDescriptor::CPPTYPE_MESSAGE: {
+      const R& reflection = *message.GetReflection();
+      JsonObjectWriter writer;
+      writer.Add(field.is_repeated() ? reflection.GetRepeatedMessage(message, &field, index)
+                                     : reflection.GetMessage(message, &field),
+                 out);
+      return writer.End(out);
+    }
+    default:
+      KVORUM_CHECK(false, "etcd's schema has no field of the type of {}",
+                   ViewOfText(field.full_name()));
+  }
+}
+
+}  // namespace
+
+absl::StatusOr<std::string_view> JsonSplitter::Take(std::string_view& text) {
+  if (depth_ == 0) {
+    text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
+    if (!text.empty() && text.front() != '{') {
+      return absl::InvalidArgumentError("a request must be a JSON object");
+    }
+    values_ = 0;
+  }
+  size_t size = 0;
+  while (size < text.size() && (size == 0 || depth_ > 0)) {
+    const char c = text[size++];
+    if (is_in_string_) {
+      is_in_string_ = is_escaped_ || c != '"';
+      is_escaped_ = !is_escaped_ && c == '\\';
+      continue;
+    }
+    const bool opens = c == '{' || c == '[';
+    is_in_string_ = c == '"';
+    depth_ += opens ? 1 : 0;
+    depth_ -= c == '}' || c == ']' ? 1 : 0;
+    values_ += opens || c == ',' ? 1 : 0;
+    if (depth_ > kMaxDepth || values_ > kMaxValues) {
+      return absl::InvalidArgumentError(fmt::format(
+          "a JSON request may have at most {} values and {} levels", kMaxValues, kMaxDepth));
+    }
+  }
+  const std::string_view piece = text.substr(0, size);
+  text.remove_prefix(size);
+  return piece;
+}
+
+absl::StatusOr<std::string> JsonToWire(std::string_view json, const Message& prototype) {
+  google::protobuf::util::JsonParseOptions options;
+  options.ignore_unknown_fields = true;
+  const std::unique_ptr<Message> message(prototype.New());
+  const auto status = google::protobuf::util::JsonStringToMessage({json.data(), json.size()},
+                                                                  message.get(), options);
+  if (!status.ok()) {
+    return absl::InvalidArgumentError(fmt::format(
+        "the request is not a valid {}: {}", ViewOfText(prototype.GetDescriptor()->name()),
+        CutText(ViewOfText(status.message()), kMaxShownErrorBytes)));
+  }
+  return message->SerializeAsString();
+}
+
+void JsonObjectWriter::Add(const Message& part, std::string& out) {
+  const google::protobuf::Reflection& reflection = *part.GetReflection();
+  std::vector<const FieldDescriptor*> fields;
+  fields.reserve(static_cast<size_t>(part.GetDescriptor()->field_count()));
+  reflection.ListFields(part, &fields);
+  for (const FieldDescriptor* field : fields) {
+    if (field == last_ && field->is_repeated()) {
+      out += ',';
+    } else {
+      out += last_ == nullptr ? "{\"" : last_->is_repeated() ? "],\"" : ",\"";
+      out.append(ViewOfText(field->name())).append(field->is_repeated() ? "\":[" : "\":");
+    }
+    last_ = field;
+    const int count = field->is_repeated() ? reflection.FieldSize(part, field) : 1;
+    for (int i = 0; i < count; ++i) {
+      out += i == 0 ? "" : ",";
+      AppendFieldValue({.message = part, .field = *field, .index = i}, out);
+    }
+  }
+}
+
+void JsonObjectWriter::End(std::string& out) {
+  out += last_ == nullptr ? "{}" : last_->is_repeated() ? "]}" : "}";
+  last_ = nullptr;
+}
+
+void AppendJsonString(std::string_view text, std::string& out) {
+  const bool is_utf8 = IsUtf8(text);
+  out += '"';
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (c == '"' || c == '\\') {
+      out += {'\\', c};
+    } else if (byte < ' ') {
+      out += fmt::format("\\u{:04x}", byte);
+    } else if (byte > '~' && !is_utf8) {
+      out += "\\ufffd";
+    } else {
+      out += c;
+    }
+  }
+  out += '"';
+}
+
+}  // namespace kvorum::etcd

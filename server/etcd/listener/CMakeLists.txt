@@ -1,0 +1,1 @@
+kvorum_library(kvorum_etcd_server SOURCES server.cc DEPS kvorum_etcd_gateway kvorum_http)

@@ -1,0 +1,59 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "server/etcd/api/call.h"
+#include "server/net/http/server.h"
+
+namespace kvorum::etcd {
+
+// Owns the etcd loop and the port, and passes each call to a Service.
+// Life: construct, which starts the loop; Listen; Stop; destroy the Service; destroy.
+class Server {
+ public:
+  using Task = http::Server::Task;
+  using Numbers = http::Server::Numbers;
+
+  struct Options {
+    SecuritySettings security;                              // names the owners of certificates
+    std::shared_ptr<const CertificateFolder> certificates;  // null for plaintext
+    size_t max_connections = 20'000;
+    size_t max_request_bytes = size_t{3} << 19;
+    BudgetRegistry* budgets = nullptr;  // optional
+    http::Limits limits;
+    // Regularly receives the connected clients' certificate that expires first, on the loop.
+    std::function<void(std::optional<Validity>)> on_first_expiry = nullptr;
+  };
+
+  explicit Server(const Options& options);
+
+  // Opens the port. `address` is host:port, and `service` must live until Stop returns.
+  // REQUIRES: no earlier call has succeeded.
+  absl::Status Listen(const std::string& address, Service& service);
+  uint16_t port() const { return http_.port(); }
+  // Closes the port, ends streams and waits for locks with UNAVAILABLE, and gives the other calls
+  // Limits::shutdown to finish. When it returns, every call has ended and the loop has stopped, so
+  // later tasks never run. Idempotent; not on the loop.
+  void Stop() { http_.Stop(); }
+
+  // Runs `task` on the loop. Any thread. The loop polls the sockets between a task and those that
+  // it posts, so posting is a way to yield.
+  void Post(Task task) { http_.Post(std::move(task)); }
+  // Runs `task` on the loop after `delay`. Only on the loop.
+  void RunAfter(Duration delay, Task task) { http_.RunAfter(delay, std::move(task)); }
+
+  Numbers numbers() const { return http_.numbers(); }  // any thread
+
+ private:
+  const size_t max_request_bytes_;
+  std::unique_ptr<http::Handler> gateway_;
+  http::Server http_;  // last, because its loop uses the gateway
+};
+
+}  // namespace kvorum::etcd

@@ -1,0 +1,1 @@
+kvorum_test(gateway_unit_test LABEL unit DEPS kvorum_etcd_server kvorum_test_support)
