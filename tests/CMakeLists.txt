@@ -59,7 +59,7 @@ function(kvorum_background_test name label)
   set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 3600 COST 200 RESOURCE_LOCK background)
 endfunction()
 
-set(TEST_FOLDERS support unit protocol scenario sim storage integration locks brokers contract store partitions proxies manual isolation kafka trouble page released deploy bench fuzz shell tools)
+set(TEST_FOLDERS support unit protocol scenario sim storage integration locks brokers contract store partitions proxies manual isolation kafka etcd trouble page released deploy bench fuzz shell tools)
 if(NOT KVORUM_SANITIZE AND NOT KVORUM_MUTANTS)
   list(APPEND TEST_FOLDERS schema java go)  # they test no C++
 endif()
@@ -67,7 +67,7 @@ if(KVORUM_FUZZ)
   set(TEST_FOLDERS fuzz)
 endif()
 if(KVORUM_MUTANTS)
-  list(REMOVE_ITEM TEST_FOLDERS go integration locks brokers contract store partitions proxies manual isolation kafka trouble page released bench shell)  # there is no daemon
+  list(REMOVE_ITEM TEST_FOLDERS go integration locks brokers contract store partitions proxies manual isolation kafka etcd trouble page released bench shell)  # there is no daemon
 endif()
 foreach(folder ${TEST_FOLDERS})
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)

@@ -12,6 +12,7 @@
 #   kafka            fault runs, migration and restore with Kafka brokers [server/kafka, or the rules for brokers and partitions]
 #   kafka-versions   a fault run with brokers of all supported releases [Kafka's messages, records or releases]
 #   kafka-suite      Kafka's own integration tests [the results of Kafka's admin requests]
+#   etcd             100,000 calls beside etcd, its robustness checkers, and Kubernetes, Patroni, CoreDNS and Traefik [server/etcd or tenants]
 #   pulsar           Pulsar's tests of metadata stores, and a broker and bookie through failovers [the provider or the Java library]
 #   upgrade          rolling upgrades from every level since 6, with Kafka brokers or old clients [records, or calls between controllers]
 #   unsigned-char    the unit tests with -funsigned-char, as on arm64 [a parser or an encoding]
@@ -25,11 +26,11 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 source tests/tools/phases.sh
 
-all=(optimized asan tsan slow kafka kafka-versions kafka-suite pulsar upgrade unsigned-char arm64 mutants fuzz
+all=(optimized asan tsan slow kafka kafka-versions kafka-suite etcd pulsar upgrade unsigned-char arm64 mutants fuzz
     debian-12 debian-13 conda kubernetes)
 # The archive is made from the build of the part `conda`.
 release=(conda release-sanitizers release-pulsar release-upgrade fuzz release-seeds)
-usage() { sed -n '2,23s/^# \{0,1\}//p' tests/nightly.sh; }
+usage() { sed -n '2,24s/^# \{0,1\}//p' tests/nightly.sh; }
 
 ctest_options=(--output-on-failure --no-tests=error --parallel "$(test_slots)")
 
@@ -97,6 +98,16 @@ run_on_kubernetes() {
     fi
 }
 
+run_etcd() {
+    local programs=$PWD/build/kubernetes-server # the environment is named after its first package
+    deploy/build.sh release
+    tests/etcd/build.sh build/release/bin robustness
+    add_from_conda kubernetes-server coredns traefik postgresql python pip
+    "$programs/bin/pip" install --quiet 'patroni[etcd3,psycopg2-binary]'
+    tests/etcd/run.sh build/release/bin -test.run 'Differential|Robustness|Program' -calls 100000 -seed "$EPOCHSECONDS" \
+        -programs "$programs/bin"
+}
+
 unoptimized=(--toolchain "$PWD/deploy/cmake/prefer_clang.cmake" -DKVORUM_WERROR=OFF
     '-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O0 -DNDEBUG')
 
@@ -154,6 +165,7 @@ run_part() {
             deploy/build.sh release
             tests/kafka/suite/run.py build/release/bin
             ;;
+        etcd) run_etcd ;;
         pulsar)
             build release
             run_tests release --tests-regex '^pulsar_'

@@ -13,9 +13,9 @@ phase() {
     return "$status"
 }
 
-# Installs a package from conda-forge into build/ and adds it to PATH.
+# Installs packages from conda-forge into build/, in a folder with the name of the first, and adds them to PATH.
 add_from_conda() {
     local manager
     manager=$(type -P micromamba || type -P mamba || type -P conda) &&
-        "$manager" create -y -q -p "$PWD/build/$1" -c conda-forge "$1" && export PATH=$PWD/build/$1/bin:$PATH
+        "$manager" create -y -q -p "$PWD/build/$1" -c conda-forge "$@" && export PATH=$PWD/build/$1/bin:$PATH
 }

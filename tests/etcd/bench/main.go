@@ -1,0 +1,133 @@
+// Bench compares Kvorum with etcd through etcd's own client.
+//
+// Each round starts three new members of each server, with fsync, and the servers take turns to go first.
+// The report has the medians of the rounds. Arguments are regular expressions that select rows by their whole name.
+package main
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"kvorum.invalid/kvorum.git/tests/etcd/cluster"
+)
+
+var (
+	rounds   = flag.Int("rounds", 9, "the number of rounds")
+	duration = flag.Duration("duration", 3*time.Second, "the length of a measurement")
+	scale    = flag.Float64("scale", 1, "multiply the amounts of data and of idle watches by this")
+	only     = flag.String("only", "", "run only kvorum or only etcd")
+	flags    = flag.String("kvorum-flags", "", "additional flags for kvorumd, separated by spaces")
+	verbose  = flag.Bool("v", false, "print each round, and the directory of its cluster")
+)
+
+// metric is one number of a round.
+type metric struct {
+	name  string
+	value float64
+}
+
+type row struct {
+	name    string
+	tls     bool
+	measure func(*trial) []metric
+}
+
+func allRows() (rows []row) {
+	for _, callers := range []int{1, 16, 64, 256} {
+		rows = append(rows, row{fmt.Sprint("put-", callers), false, func(t *trial) []metric { return t.puts(callers) }})
+	}
+	for _, callers := range []int{16, 64, 256} {
+		rows = append(rows, row{fmt.Sprint("put-tls-", callers), true, func(t *trial) []metric { return t.puts(callers) }})
+	}
+	for _, callers := range []int{1, 16, 64, 256} {
+		rows = append(rows, row{fmt.Sprint("get-", callers), false, func(t *trial) []metric { return t.gets(callers) }})
+	}
+	return append(rows,
+		row{"update", false, (*trial).updates},
+		row{"list-paged", false, func(t *trial) []metric { return t.lists(500) }},
+		row{"list-whole", false, func(t *trial) []metric { return t.lists(0) }},
+		row{"idle-watches", false, (*trial).idleWatches},
+		row{"failover", false, (*trial).failover},
+		row{"memory", false, (*trial).memory})
+}
+
+func median(values []float64) float64 {
+	slices.Sort(values)
+	return (values[len(values)/2] + values[(len(values)-1)/2]) / 2
+}
+
+func compare(r row, servers []string) {
+	var names []string
+	values := map[[2]string][]float64{}
+	for round := range *rounds {
+		for turn := range servers {
+			server := servers[(round+turn)%len(servers)]
+			metrics := runTrial(r, server == "etcd")
+			if *verbose {
+				fmt.Fprintln(os.Stderr, r.name, server, metrics)
+			}
+			for _, m := range metrics {
+				if !slices.Contains(names, m.name) {
+					names = append(names, m.name)
+				}
+				values[[2]string{server, m.name}] = append(values[[2]string{server, m.name}], m.value)
+			}
+		}
+	}
+	for _, name := range names {
+		fmt.Printf("%-13s %-30s", r.name, name)
+		var medians []float64
+		for _, server := range servers {
+			medians = append(medians, median(values[[2]string{server, name}]))
+			fmt.Printf(" %11.2f", medians[len(medians)-1])
+		}
+		if len(medians) == 2 && medians[1] > 0 {
+			fmt.Printf(" %11.2f", medians[0]/medians[1])
+		}
+		fmt.Println()
+	}
+}
+
+func usageError(format string, args ...any) {
+	fmt.Fprintf(os.Stderr, format+"\n", args...)
+	os.Exit(2)
+}
+
+func main() {
+	flag.StringVar(&cluster.Programs, "bin", "build/release/bin", "the directory of kvorumd and kvorumctl")
+	flag.StringVar(&cluster.EtcdPrograms, "etcd-bin", "", "the directory of etcd (default: etcd-tools in -bin)")
+	flag.Parse()
+	cluster.EtcdPrograms = cmp.Or(cluster.EtcdPrograms, cluster.Programs+"/etcd-tools")
+	servers, columns := []string{"kvorum", "etcd"}, []string{"kvorum", "etcd", "kvorum/etcd"}
+	if slices.Contains(servers, *only) {
+		servers, columns = []string{*only}, []string{*only}
+	} else if *only != "" || *rounds < 1 || *duration <= 0 || *scale <= 0 {
+		usageError("-only must be kvorum or etcd, and -rounds, -duration and -scale must be positive")
+	}
+	pattern, err := regexp.Compile("^(" + strings.Join(flag.Args(), "|") + ")$")
+	if err != nil {
+		usageError("%v", err)
+	}
+	var names []string
+	rows := slices.DeleteFunc(allRows(), func(r row) bool {
+		names = append(names, r.name)
+		return flag.NArg() > 0 && !pattern.MatchString(r.name)
+	})
+	if len(rows) == 0 {
+		usageError("no row matches. The rows are: %s", strings.Join(names, " "))
+	}
+	fmt.Printf("%-44s", "")
+	for _, column := range columns {
+		fmt.Printf(" %11s", column)
+	}
+	fmt.Println()
+	for _, r := range rows {
+		compare(r, servers)
+	}
+}

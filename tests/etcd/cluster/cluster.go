@@ -1,0 +1,288 @@
+// Package cluster runs Kvorum or etcd as real processes on loopback, behind one interface.
+package cluster
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+)
+
+// Programs is the directory of kvorumd and kvorumctl, and EtcdPrograms that of etcd, etcdctl and etcdutl.
+var Programs, EtcdPrograms string
+
+// Tenant is the name of the tenant that Start creates.
+const Tenant = "test"
+
+// Options describe a cluster. The default is three Kvorum controllers with an anonymous tenant.
+type Options struct {
+	Etcd        bool
+	Size        int
+	Flags       []string // for every server
+	TenantFlags []string
+	NoTenant    bool
+	TLS         bool   // for all connections; the users admin, alice and bob get certificates
+	Links       bool   // routes the traffic between members through relays, for CutOff
+	Snapshot    string // a file that etcd starts from
+}
+
+// Cluster is a set of running members.
+type Cluster struct {
+	Options
+	Dir     string
+	Members []*Member
+	t       TB
+	links   links
+}
+
+// Member is one server. Its addresses survive restarts.
+type Member struct {
+	*Process
+	ID      int
+	Address string // of etcd's API
+	cluster *Cluster
+	stopped bool // by the test
+
+	native, web, peer, advertisedPeer string
+}
+
+// Start creates a cluster, and returns when all members serve. The cluster ends with the test.
+func Start(t TB, options Options) *Cluster {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "kvorum-test-")
+	Must(t, err)
+	c := &Cluster{Options: options, Dir: dir, t: t}
+	t.Cleanup(c.remove)
+	if c.Size == 0 {
+		c.Size = 3
+	}
+	if c.TLS {
+		c.run(Command(filepath.Join(Programs, "kvorumctl"), "tls", "dev-certificates", c.Certificates(""), "--users=alice,bob"))
+	}
+	for id := 1; id <= c.Size; id++ {
+		m := &Member{ID: id, Address: FreeAddress(t), cluster: c, native: FreeAddress(t), web: FreeAddress(t), peer: FreeAddress(t)}
+		m.advertisedPeer = m.peer
+		if c.Links {
+			m.advertisedPeer = c.links.relayTo(t, m)
+		}
+		c.Members = append(c.Members, m)
+	}
+	for _, m := range c.Members {
+		if c.Snapshot != "" {
+			c.run(Command(filepath.Join(EtcdPrograms, "etcdutl"), append([]string{"snapshot", "restore", c.Snapshot}, m.etcdIdentity()...)...))
+		}
+		m.Launch()
+	}
+	if !c.Etcd {
+		c.initialize()
+		if !c.NoTenant {
+			c.CreateTenant(Tenant, "User:ANONYMOUS", c.TenantFlags...)
+		}
+	}
+	c.AwaitHealthy()
+	return c
+}
+
+func (c *Cluster) remove() {
+	for _, m := range c.Members {
+		if c.t.Failed() && m.Process != nil && !c.Etcd {
+			c.t.Logf("%s", m.Tail())
+		}
+	}
+	os.RemoveAll(c.Dir)
+}
+
+func (c *Cluster) run(command *exec.Cmd) string {
+	c.t.Helper()
+	output, err := Output(command)
+	Must(c.t, err)
+	return output
+}
+
+func (c *Cluster) initialize(flags ...string) {
+	for _, m := range c.Members {
+		m.await("listens", func() error { return get(nil, "http://"+m.web+"/livez") })
+	}
+	c.Ctl(append([]string{"cluster", "init"}, flags...)...)
+}
+
+// Restore replaces all controllers with ones that start from a backup.
+func (c *Cluster) Restore(backup string) {
+	for _, m := range c.Members {
+		m.Kill()
+		Must(c.t, os.RemoveAll(m.DataDir()))
+	}
+	for _, m := range c.Members {
+		m.Launch()
+	}
+	c.initialize("--from-backup", backup)
+	c.AwaitHealthy()
+}
+
+// CtlCommand returns a kvorumctl command for this cluster.
+func (c *Cluster) CtlCommand(args ...string) *exec.Cmd {
+	var endpoints []string
+	for _, m := range c.Members {
+		endpoints = append(endpoints, m.native)
+	}
+	common := []string{"--endpoints", strings.Join(endpoints, ","), "--timeout=60s"}
+	if c.TLS {
+		common = append(common, "--tls-directory", c.Certificates("admin"))
+	}
+	return Command(filepath.Join(Programs, "kvorumctl"), append(common, args...)...)
+}
+
+// Ctl runs a kvorumctl command that must succeed, and returns its output.
+func (c *Cluster) Ctl(args ...string) string {
+	c.t.Helper()
+	return c.run(c.CtlCommand(args...))
+}
+
+// CreateTenant returns when all members know the new tenant.
+func (c *Cluster) CreateTenant(name, principal string, flags ...string) {
+	c.t.Helper()
+	c.Ctl(append([]string{"tenant", "create", name, "--principal", principal}, flags...)...)
+	c.AwaitHealthy()
+}
+
+// File writes a file into the cluster's directory, and returns its path.
+func (c *Cluster) File(name, content string) string {
+	path := filepath.Join(c.Dir, name)
+	Must(c.t, os.WriteFile(path, []byte(content), 0o644))
+	return path
+}
+
+// AwaitHealthy waits for a linearizable read on each running member, which has then applied all earlier writes.
+func (c *Cluster) AwaitHealthy() {
+	c.t.Helper()
+	for _, m := range c.Members {
+		if !m.stopped {
+			m.await("is healthy", func() error { return get(c.TLSConfig(""), m.URL()+"/health") })
+		}
+	}
+}
+
+func get(config *tls.Config, url string) error {
+	client := http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}}
+	response, err := client.Get(url)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if body, _ := io.ReadAll(response.Body); response.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s: %s: %s", url, response.Status, body)
+	}
+	return nil
+}
+
+// Restart ends all members with the signal, starts them again, and waits until they serve.
+func (c *Cluster) Restart(signal syscall.Signal) {
+	c.t.Helper()
+	var ending sync.WaitGroup
+	for _, m := range c.Members {
+		ending.Go(func() { m.Stop(signal) })
+	}
+	ending.Wait()
+	for _, m := range c.Members {
+		m.Launch()
+	}
+	c.AwaitHealthy()
+}
+
+// Leader waits for a leader among the running members.
+func (c *Cluster) Leader() (leader *Member) {
+	c.t.Helper()
+	if !c.Etcd {
+		var reply struct {
+			Header struct {
+				NodeID int `json:"node_id"`
+			}
+		}
+		Must(c.t, json.Unmarshal([]byte(c.Ctl("-o", "json", "broker", "list")), &reply))
+		return c.Members[reply.Header.NodeID-1]
+	}
+	client := c.Client(clientv3.Config{})
+	defer client.Close()
+	Eventually(c.t, "etcd has a leader", func() error {
+		for _, leader = range c.Members {
+			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+			status, err := client.Status(ctx, leader.URL())
+			cancel()
+			if err == nil && status.Leader == status.Header.MemberId {
+				return nil
+			}
+		}
+		return fmt.Errorf("no member leads")
+	})
+	return leader
+}
+
+// Others returns all members but one.
+func (c *Cluster) Others(except *Member) (others []*Member) {
+	for _, m := range c.Members {
+		if m != except {
+			others = append(others, m)
+		}
+	}
+	return others
+}
+
+// URLs returns the client URLs of the members.
+func URLs(members ...*Member) (urls []string) {
+	for _, m := range members {
+		urls = append(urls, m.URL())
+	}
+	return urls
+}
+
+// Certificates returns the directory with an identity's tls.crt, tls.key and ca.crt.
+func (c *Cluster) Certificates(identity string) string {
+	return filepath.Join(c.Dir, "certificates", identity)
+}
+
+// TLSConfig returns the configuration of a user, or of an anonymous client for "". It is nil without TLS.
+func (c *Cluster) TLSConfig(user string) *tls.Config {
+	if !c.TLS {
+		return nil
+	}
+	dir := c.Certificates(user)
+	authority, err := os.ReadFile(filepath.Join(dir, "ca.crt"))
+	Must(c.t, err)
+	config := &tls.Config{RootCAs: x509.NewCertPool()}
+	config.RootCAs.AppendCertsFromPEM(authority)
+	if user != "" {
+		pair, err := tls.LoadX509KeyPair(filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key"))
+		Must(c.t, err)
+		config.Certificates = []tls.Certificate{pair}
+	}
+	return config
+}
+
+// Client returns etcd's client. By default it is anonymous and uses all members.
+func (c *Cluster) Client(config clientv3.Config) *clientv3.Client {
+	c.t.Helper()
+	if config.Endpoints == nil {
+		config.Endpoints = URLs(c.Members...)
+	}
+	if config.TLS == nil {
+		config.TLS = c.TLSConfig("")
+	}
+	config.Logger, config.DialTimeout = zap.NewNop(), Timeout
+	client, err := clientv3.New(config)
+	Must(c.t, err)
+	c.t.Cleanup(func() { client.Close() })
+	return client
+}

@@ -1,0 +1,99 @@
+package etcd_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"kvorum.invalid/kvorum.git/tests/etcd/cluster"
+)
+
+const (
+	kubeconfig = `{"apiVersion": "v1", "kind": "Config", "current-context": "test",
+		"clusters": [{"name": "test", "cluster": {"server": %q, "certificate-authority": %q}}],
+		"users": [{"name": "test", "user": {"token": "token"}}],
+		"contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}]}`
+	// No kubelet runs, so the pods tolerate a node that is not ready.
+	nodeObject = `{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "node"},
+		"status": {"capacity": {"pods": "100"}, "allocatable": {"pods": "100"}}}`
+	deploymentObject = `{"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"}, "spec": {"replicas": %d,
+		"selector": {"matchLabels": {"app": "web"}}, "template": {"metadata": {"labels": {"app": "web"}},
+		"spec": {"tolerations": [{"operator": "Exists"}], "containers": [{"name": "web", "image": "web"}]}}}}`
+)
+
+type kubernetes struct {
+	*deployment
+	url    string
+	client *http.Client
+}
+
+func startKubernetes(t *testing.T) *kubernetes {
+	d, address := deploy(t, cluster.Options{TLS: true, NoTenant: true}), cluster.FreeAddress(t)
+	if !d.Etcd {
+		d.CreateTenant("kubernetes", "User:alice")
+	}
+	k := &kubernetes{d, "https://" + address, &http.Client{Timeout: 20 * time.Second, Transport: &http.Transport{TLSClientConfig: d.TLSConfig("")}}}
+	user, server := d.Certificates("alice"), d.Certificates("controller-1")
+	signingKey := d.File("signing.key", ok(cluster.Output(cluster.Command("openssl", "genrsa")))(t))
+	d.spawn(program("kube-apiserver", "--etcd-servers="+strings.Join(cluster.URLs(d.Members...), ","),
+		"--etcd-cafile="+user+"/ca.crt", "--etcd-certfile="+user+"/tls.crt", "--etcd-keyfile="+user+"/tls.key",
+		"--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--secure-port="+portOf(address), "--endpoint-reconciler-type=none",
+		"--tls-cert-file="+server+"/tls.crt", "--tls-private-key-file="+server+"/tls.key", "--permit-address-sharing",
+		"--service-account-key-file="+signingKey, "--service-account-signing-key-file="+signingKey,
+		"--service-account-issuer="+k.url, "--token-auth-file="+d.File("tokens", "token,admin,admin,system:masters\n")))
+	d.expect("ok", func() (string, error) { return k.call("GET", "/readyz", "") })
+	config := "--kubeconfig=" + d.File("kubeconfig", fmt.Sprintf(kubeconfig, k.url, user+"/ca.crt"))
+	d.spawn(program("kube-controller-manager", config, "--secure-port=0", "--flex-volume-plugin-dir="+d.Dir+"/plugins"))
+	d.spawn(program("kube-scheduler", config, "--secure-port=0"))
+	return k
+}
+
+func (k *kubernetes) call(verb, path, body string) (string, error) {
+	request := ok(http.NewRequest(verb, k.url+path, strings.NewReader(body)))(k.t)
+	request.Header.Set("Authorization", "Bearer token")
+	request.Header.Set("Content-Type", "application/apply-patch+yaml")
+	return fetch(k.client, request)
+}
+
+func (k *kubernetes) apply(path, object string) {
+	k.expect("", func() (string, error) { return "", failure(k.call("PATCH", path+"?fieldManager=test", object)) })
+}
+
+// expectCount waits until the cached list and the consistent list have this many objects.
+func (k *kubernetes) expectCount(list string, count int) {
+	for _, query := range []string{list + "&resourceVersion=0", list} {
+		k.expect(fmt.Sprint(count), func() (string, error) {
+			var objects struct{ Items []any }
+			text, err := k.call("GET", query, "")
+			if err == nil {
+				err = json.Unmarshal([]byte(text), &objects)
+			}
+			return fmt.Sprint(len(objects.Items)), err
+		})
+	}
+}
+
+func TestProgramKubernetes(t *testing.T) {
+	k := startKubernetes(t)
+	k.apply("/api/v1/nodes/node", nodeObject)
+	k.survive(func(round int) {
+		k.apply("/apis/apps/v1/namespaces/default/deployments/web", fmt.Sprintf(deploymentObject, 5*round))
+		k.expectCount("/api/v1/pods?fieldSelector=spec.nodeName%3Dnode", 5*round)
+	})
+	if k.Etcd {
+		return // its cache keeps the lost object
+	}
+	k.programs = k.programs[:1] // the others exit if the restore outlasts their leases
+	backup, lost := filepath.Join(k.Dir, "backup"), "/api/v1/configmaps?fieldSelector=metadata.name%3Dlost"
+	k.Ctl("backup", "save", backup)
+	k.apply("/api/v1/namespaces/default/configmaps/lost", `{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "lost"}}`)
+	k.expectCount(lost, 1)
+	k.Restore(backup)
+	restored := time.Now()
+	k.expectCount(lost, 0)
+	t.Logf("the API server's lists were right %v after the restore", time.Since(restored).Round(100*time.Millisecond))
+}

@@ -1,0 +1,86 @@
+package etcd_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"kvorum.invalid/kvorum.git/tests/etcd/cluster"
+)
+
+// These behaviours depend on time or on sizes, so the differential test does not cover them.
+
+func TestPeriodicProgress(t *testing.T) {
+	t.Parallel()
+	c, ctx := cluster.Start(t, cluster.Options{Size: 1}), bounded(t)
+	client := c.Client(clientv3.Config{})
+	stream := openWatch(t, client, &pb.WatchCreateRequest{Key: []byte("quiet"), WatchId: 1})
+	cluster.Must(t, stream.Send(createRequest(&pb.WatchCreateRequest{Key: []byte("quiet"), WatchId: 2, ProgressNotify: true})))
+	ok(stream.Recv())(t)
+	revision := ok(client.Put(ctx, "other", ""))(t).Header.Revision
+	for progress := int64(0); progress != revision; {
+		response := ok(stream.Recv())(t)
+		requireEqual(t, "the watch", response.WatchId, 2)
+		requireEqual(t, "events", len(response.Events), 0)
+		progress = response.Header.Revision
+	}
+}
+
+func TestLargeRevisionIsFragmentedOnRequest(t *testing.T) {
+	t.Parallel()
+	const keys = 6
+	c, ctx := cluster.Start(t, cluster.Options{Etcd: *onEtcd, Size: 1}), bounded(t)
+	client := c.Client(clientv3.Config{})
+	for i := range keys {
+		ok(client.Put(ctx, fmt.Sprint(i), strings.Repeat("v", 600<<10)))(t)
+	}
+	whole := openWatch(t, client, &pb.WatchCreateRequest{RangeEnd: fromKey, PrevKv: true})
+	split := openWatch(t, client, &pb.WatchCreateRequest{RangeEnd: fromKey, PrevKv: true, Fragment: true})
+	revision := ok(client.Delete(ctx, "", allKeys))(t).Header.Revision
+	requireEqual(t, "events without fragments", len(ok(whole.Recv())(t).Events), keys)
+	seen := ""
+	for more := true; more; {
+		response := ok(split.Recv())(t)
+		requireEqual(t, "a fragment is below 2 MiB", len(response.Events) <= 3, true)
+		requireEqual(t, "its revision", response.Header.Revision, revision)
+		for _, event := range response.Events {
+			seen += string(event.PrevKv.Key)
+		}
+		more = response.Fragment
+	}
+	requireEqual(t, "the events of all fragments", seen, "012345")
+}
+
+func TestQuotaNeedsNoUpkeep(t *testing.T) {
+	t.Parallel()
+	const quota, size = 1 << 20, 50 << 10
+	c, ctx := cluster.Start(t, cluster.Options{Size: 1, TenantFlags: []string{"--max-bytes=1MiB"}}), bounded(t)
+	client, neighbour, value := c.Client(clientv3.Config{}), addTenant(c, "alice"), strings.Repeat("v", size)
+	stored := 0
+	for ; stored <= quota/size; stored++ {
+		if _, err := client.Put(ctx, fmt.Sprint(stored), value); err != nil {
+			requireError(t, err, rpctypes.ErrNoSpace)
+			break
+		}
+	}
+	requireEqual(t, "keys that fit", stored, quota/size)
+	ok(neighbour.Put(ctx, "key", value))(t)
+	requireEqual(t, "alarms", len(ok(client.AlarmList(ctx))(t).Alarms), 0)
+
+	for i := range 20 * quota / size {
+		ok(client.Put(ctx, fmt.Sprint(i%stored), value))(t)
+	}
+	cluster.Eventually(t, "the history is trimmed", func() error {
+		if status := ok(client.Status(ctx, c.Members[0].URL()))(t); status.DbSize > status.DbSizeQuota {
+			return fmt.Errorf("%d of %d bytes are used", status.DbSize, status.DbSizeQuota)
+		}
+		return nil
+	})
+	requireError(t, failure(client.Get(ctx, "0", clientv3.WithRev(2))), rpctypes.ErrCompacted)
+	requireError(t, failure(client.Put(ctx, "new", value)), rpctypes.ErrNoSpace)
+	ok(client.Delete(ctx, "0"))(t)
+	ok(client.Put(ctx, "new", value))(t)
+}

@@ -1,0 +1,111 @@
+package etcd_test
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strings"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+)
+
+// This file has everything that the differential test does not compare.
+
+// mask removes the parts of an answer in which two correct servers can differ.
+func mask(request proto.Message, a answer) answer {
+	if a.message == nil {
+		// The text for a message above the transport's limit comes from the gRPC library.
+		if strings.HasPrefix(a.err, "ResourceExhausted") && !strings.Contains(a.err, "etcdserver") {
+			a.err = "ResourceExhausted"
+		}
+		return a
+	}
+	visit(a.message.ProtoReflect(), func(message protoreflect.Message) {
+		if h, isHeader := message.Interface().(*pb.ResponseHeader); isHeader {
+			h.ClusterId, h.MemberId, h.RaftTerm = min(h.ClusterId, 1), min(h.MemberId, 1), min(h.RaftTerm, 1)
+		}
+	})
+	switch response := a.message.(type) {
+	case *pb.RangeResponse:
+		maskTies(request.(*pb.RangeRequest), response)
+	case *pb.TxnResponse:
+		maskTiesInTxn(request.(*pb.TxnRequest), response)
+	case *pb.LeaseGrantResponse:
+		if request.(*pb.LeaseGrantRequest).ID == 0 {
+			response.ID = min(response.ID, 1)
+		}
+	case *pb.LeaseTimeToLiveResponse:
+		if response.TTL > response.GrantedTTL/2 {
+			response.TTL = response.GrantedTTL
+		}
+		slices.SortFunc(response.Keys, bytes.Compare)
+	case *pb.LeaseLeasesResponse:
+		slices.SortFunc(response.Leases, func(a, b *pb.LeaseStatus) int { return cmp.Compare(a.ID, b.ID) })
+	}
+	return a
+}
+
+// maskTies keeps only the sorted field of a long list, because etcd's sort is stable only up to 12 keys.
+func maskTies(request *pb.RangeRequest, response *pb.RangeResponse) {
+	if response.GetCount() <= 12 {
+		return
+	}
+	for i, kv := range response.Kvs {
+		switch request.GetSortTarget() {
+		case pb.RangeRequest_VERSION:
+			response.Kvs[i] = &mvccpb.KeyValue{Version: kv.Version}
+		case pb.RangeRequest_CREATE:
+			response.Kvs[i] = &mvccpb.KeyValue{CreateRevision: kv.CreateRevision}
+		case pb.RangeRequest_MOD:
+			response.Kvs[i] = &mvccpb.KeyValue{ModRevision: kv.ModRevision}
+		case pb.RangeRequest_VALUE:
+			response.Kvs[i] = &mvccpb.KeyValue{Value: kv.Value}
+		}
+	}
+}
+
+func maskTiesInTxn(request *pb.TxnRequest, response *pb.TxnResponse) {
+	ops := request.GetFailure()
+	if response.GetSucceeded() {
+		ops = request.GetSuccess()
+	}
+	for i := range min(len(ops), len(response.GetResponses())) {
+		maskTies(ops[i].GetRequestRange(), response.Responses[i].GetResponseRange())
+		maskTiesInTxn(ops[i].GetRequestTxn(), response.Responses[i].GetResponseTxn())
+	}
+}
+
+// mergeChunks joins the messages of a RangeStream, whose sizes are up to the server.
+func mergeChunks(chunks []answer) []answer {
+	merged := &pb.RangeStreamResponse{}
+	for i, chunk := range chunks {
+		if chunk.message == nil {
+			return chunks
+		}
+		if i > 0 && merged.RangeResponse.GetHeader() != nil {
+			return []answer{{err: "a chunk follows the one with the header"}}
+		}
+		proto.Merge(merged, chunk.message)
+	}
+	return []answer{{message: merged}}
+}
+
+// maskCompactedEvents removes what etcd's compaction drops from the compacted revision itself:
+// the previous values, and the deletion of a key that the same revision puts again.
+func maskCompactedEvents(events []*mvccpb.Event, compacted int64) (kept []*mvccpb.Event) {
+	for i, event := range events {
+		if event.Kv.GetModRevision() == compacted {
+			event.PrevKv = nil
+			if slices.ContainsFunc(events[i+1:], func(later *mvccpb.Event) bool {
+				return later.Kv.GetModRevision() == compacted && bytes.Equal(later.Kv.GetKey(), event.Kv.Key)
+			}) {
+				continue
+			}
+		}
+		kept = append(kept, event)
+	}
+	return kept
+}
