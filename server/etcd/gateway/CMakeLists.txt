@@ -1,2 +1,3 @@
-kvorum_library(kvorum_etcd_gateway DEPS kvorum_etcd_api kvorum_http_protocols kvorum_server_protos
-                                        absl::flat_hash_map absl::strings ZLIB::ZLIB)
+find_package(nlohmann_json 3.11 CONFIG REQUIRED)
+kvorum_library(kvorum_etcd_gateway DEPS kvorum_etcd_api kvorum_http_protocols kvorum_server_protos absl::flat_hash_map
+                                        absl::strings nlohmann_json::nlohmann_json ZLIB::ZLIB)

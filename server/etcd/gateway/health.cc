@@ -13,7 +13,7 @@
 #include "server/base/errors.h"
 #include "server/etcd/api/errors.h"
 #include "server/etcd/gateway/grpc_exchange.h"
-#include "server/etcd/gateway/json_text.h"
+#include "server/etcd/gateway/json_writer.h"
 
 namespace kvorum::etcd {
 namespace {

@@ -5,7 +5,8 @@
 #include <string_view>
 
 #include "server/etcd/gateway/call_exchange.h"
-#include "server/etcd/gateway/json_text.h"
+#include "server/etcd/gateway/json_reader.h"
+#include "server/etcd/gateway/json_writer.h"
 
 namespace kvorum::etcd {
 

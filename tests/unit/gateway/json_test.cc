@@ -1,7 +1,8 @@
 #include <fmt/format.h>
 #include <google/protobuf/util/json_util.h>
 
-#include "server/etcd/gateway/json_text.h"
+#include "server/etcd/gateway/json_reader.h"
+#include "server/etcd/gateway/json_writer.h"
 #include "tests/unit/gateway/fixture.h"
 
 namespace kvorum::etcd {
@@ -28,6 +29,32 @@ TEST_F(JsonGatewayTest, UsesProtobufsMappingWithTheOriginalNames) {
   EXPECT_THAT(PostOnce("/v3/kv/lease/revoke", ""), EndsWith("\r\n\r\n{}"));
   Http2Client client(port());
   EXPECT_EQ(client.Call("/v3/kv/put", R"({"key":"YQ=="})").body, kEchoedKey);
+}
+
+TEST_F(JsonGatewayTest, ReadsNestedMessagesListsAndEnums) {
+  const auto read = [](const std::string& json) {
+    etcdserverpb::TxnRequest request;
+    const absl::StatusOr<std::string> wire = JsonToWire(json, request);
+    return wire.ok() && request.ParseFromString(*wire) ? request.SerializeAsString() : "refused";
+  };
+  etcdserverpb::TxnRequest expected;
+  etcdserverpb::Compare& compare = *expected.add_compare();
+  compare.set_target(etcdserverpb::Compare::MOD);
+  compare.set_result(etcdserverpb::Compare::LESS);
+  compare.set_mod_revision(0);
+  expected.add_success()->mutable_request_txn()->add_failure()->mutable_request_range()->set_limit(
+      1000);
+  expected.add_success();
+  EXPECT_EQ(read(R"({"compare":[{"target":"MOD","result":2,"modRevision":"0","version":null}],
+                     "success":[{"request_txn":{"failure":[{"request_range":
+                                    {"limit":1e3,"sort_order":"UNKNOWN"}}]}},
+                                {"":{"request_put":{}}}],
+                     "failure":[]})"),
+            expected.SerializeAsString());
+  for (const char* json : {R"({"compare":{}})", R"({"compare":[null]})", R"({"compare":[[]]})",
+                           R"({"compare":[{"version":1,"lease":1}]})"}) {
+    EXPECT_EQ(read(json), "refused") << json;
+  }
 }
 
 TEST_F(JsonGatewayTest, PrintsLikeProtobuf) {
@@ -73,9 +100,10 @@ TEST_F(JsonGatewayTest, GivesEtcdsErrors) {
          "{\"error\":{\"code\":16,\"message\":\"etcdserver: invalid auth token\"}}\n");
   expect(PostOnce("/v3/kv/put", R"({"key":)"), "400", R"({"code":3,"message":"unexpected EOF"})");
   for (const std::string& body : std::vector<std::string>{
-           "null", "[1]", "{]", R"({"key":1})", R"({"key":"*"})", R"({"lease":"x"})",
-           "{\"\xff\":1}", R"({"a":)" + std::string(200, '['),
-           R"({"a":[)" + std::string(200'000, ',')}) {
+           "null", "[1]", "{]", R"({"key":1})", R"({"key":"*"})", R"({"lease":[1]})",
+           R"({"lease":1.5})", R"({"lease":9223372036854775808})", R"({"lease":" 1"})",
+           R"({"prev_kv":"true"})", "{key:'YQ=='}", R"({"lease":"x"})", "{\"\xff\":1}",
+           R"({"a":)" + std::string(200, '['), R"({"a":[)" + std::string(200'000, ',')}) {
     expect(PostOnce("/v3/kv/put", body), "400", R"({"code":3,)");
   }
   EXPECT_EQ(service_.messages, 0);

@@ -1,12 +1,9 @@
-#include "server/etcd/gateway/json_text.h"
+#include "server/etcd/gateway/json_writer.h"
 
 #include <fmt/format.h>
 #include <google/protobuf/descriptor.h>
-#include <google/protobuf/util/json_util.h>
 
-#include <algorithm>
 #include <iterator>
-#include <memory>
 #include <vector>
 
 #include "absl/strings/escaping.h"
@@ -18,8 +15,6 @@ namespace {
 
 using google::protobuf::FieldDescriptor;
 using google::protobuf::Message;
-
-constexpr size_t kMaxShownErrorBytes = 300;
 
 // Protobuf's versions return different types of strings.
 std::string_view ViewOfText(const auto& text) { return {text.data(), text.size()}; }
@@ -89,51 +84,6 @@ void AppendFieldValue(const FieldValue& value, std::string& out) {
 }
 
 }  // namespace
-
-absl::StatusOr<std::string_view> JsonSplitter::Take(std::string_view& text) {
-  if (depth_ == 0) {
-    text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
-    if (!text.empty() && text.front() != '{') {
-      return absl::InvalidArgumentError("a request must be a JSON object");
-    }
-    values_ = 0;
-  }
-  size_t size = 0;
-  while (size < text.size() && (size == 0 || depth_ > 0)) {
-    const char c = text[size++];
-    if (is_in_string_) {
-      is_in_string_ = is_escaped_ || c != '"';
-      is_escaped_ = !is_escaped_ && c == '\\';
-      continue;
-    }
-    const bool opens = c == '{' || c == '[';
-    is_in_string_ = c == '"';
-    depth_ += opens ? 1 : 0;
-    depth_ -= c == '}' || c == ']' ? 1 : 0;
-    values_ += opens || c == ',' ? 1 : 0;
-    if (depth_ > kMaxDepth || values_ > kMaxValues) {
-      return absl::InvalidArgumentError(fmt::format(
-          "a JSON request may have at most {} values and {} levels", kMaxValues, kMaxDepth));
-    }
-  }
-  const std::string_view piece = text.substr(0, size);
-  text.remove_prefix(size);
-  return piece;
-}
-
-absl::StatusOr<std::string> JsonToWire(std::string_view json, const Message& prototype) {
-  google::protobuf::util::JsonParseOptions options;
-  options.ignore_unknown_fields = true;
-  const std::unique_ptr<Message> message(prototype.New());
-  const auto status = google::protobuf::util::JsonStringToMessage({json.data(), json.size()},
-                                                                  message.get(), options);
-  if (!status.ok()) {
-    return absl::InvalidArgumentError(fmt::format(
-        "the request is not a valid {}: {}", ViewOfText(prototype.GetDescriptor()->name()),
-        CutText(ViewOfText(status.message()), kMaxShownErrorBytes)));
-  }
-  return message->SerializeAsString();
-}
 
 void JsonObjectWriter::Add(const Message& part, std::string& out) {
   const google::protobuf::Reflection& reflection = *part.GetReflection();

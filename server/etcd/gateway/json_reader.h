@@ -29,23 +29,11 @@ class JsonSplitter {
   bool is_escaped_ = false;
 };
 
-// Converts a JSON object into a serialized message like `prototype`. It ignores unknown fields.
+// Converts an object from a JsonSplitter into a serialized message like `prototype`. It follows
+// protobuf's mapping, and ignores unknown fields and unknown names of enum values, as etcd does.
+// Protobuf's own parser is not used, because version 3.21 misreads some malformed requests instead
+// of refusing them.
 absl::StatusOr<std::string> JsonToWire(std::string_view json,
                                        const google::protobuf::Message& prototype);
-
-// Writes one JSON object in protobuf's mapping, with the fields' original names. Unlike protobuf's
-// own printer, it takes a message in parts, so that a long list is never in memory at once.
-class JsonObjectWriter {
- public:
-  // Appends the fields of `part` to `out`. A list continues if it also ended the previous part.
-  void Add(const google::protobuf::Message& part, std::string& out);
-  void End(std::string& out);
-
- private:
-  const google::protobuf::FieldDescriptor* last_ = nullptr;
-};
-
-// Appends `text` as a quoted JSON string.
-void AppendJsonString(std::string_view text, std::string& out);
 
 }  // namespace kvorum::etcd

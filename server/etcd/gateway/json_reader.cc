@@ -1,0 +1,199 @@
+#include "server/etcd/gateway/json_reader.h"
+
+#include <fmt/format.h>
+#include <google/protobuf/descriptor.h>
+
+#include <algorithm>
+#include <charconv>
+#include <cmath>
+#include <cstdint>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "server/base/status_macros.h"
+
+namespace kvorum::etcd {
+namespace {
+
+using google::protobuf::FieldDescriptor;
+using google::protobuf::Message;
+using Json = nlohmann::json;
+
+absl::Status InvalidField(const FieldDescriptor& field, std::string_view problem) {
+  return absl::InvalidArgumentError(
+      fmt::format("the field {} {}", std::string(field.full_name()), problem));
+}
+
+// Accepts a number or a string of digits. A number with a fraction or an exponent must be an
+// integer that a double holds exactly.
+template <typename Integer>
+std::optional<Integer> IntegerOf(const Json& value) {
+  const auto narrow = [](auto wide) {
+    return std::in_range<Integer>(wide) ? std::optional(static_cast<Integer>(wide)) : std::nullopt;
+  };
+  if (value.is_number_unsigned()) {
+    return narrow(value.get<uint64_t>());
+  }
+  if (value.is_number_integer()) {
+    return narrow(value.get<int64_t>());
+  }
+  if (value.is_number_float()) {
+    const auto real = value.get<double>();
+    return std::abs(real) < 0x1p53 && real == std::trunc(real) ? narrow(static_cast<int64_t>(real))
+                                                               : std::nullopt;
+  }
+  if (!value.is_string()) {
+    return std::nullopt;
+  }
+  const auto& text = value.get_ref<const std::string&>();
+  Integer number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  return error == std::errc() && end == text.data() + text.size() ? std::optional(number)
+                                                                  : std::nullopt;
+}
+
+// Returns a string, which for a field of bytes is in either alphabet of base64.
+std::optional<std::string> TextOf(const Json& value, const FieldDescriptor& field) {
+  if (!value.is_string()) {
+    return std::nullopt;
+  }
+  const auto& text = value.get_ref<const std::string&>();
+  if (field.type() != FieldDescriptor::TYPE_BYTES) {
+    return text;
+  }
+  std::string bytes;
+  return absl::Base64Unescape(text, &bytes) || absl::WebSafeBase64Unescape(text, &bytes)
+             ? std::optional(std::move(bytes))
+             : std::nullopt;
+}
+
+absl::Status ReadObject(const Json& object, Message& message);
+
+// Sets a singular field, or adds one element to a repeated one.
+absl::Status ReadValue(const Json& value, const FieldDescriptor& field, Message& message) {
+  using R = google::protobuf::Reflection;
+  const R& reflection = *message.GetReflection();
+  const auto store = [&](auto read, auto set, auto add, std::string_view problem) {
+    if (!read.has_value()) {
+      return InvalidField(field, problem);
+    }
+    (reflection.*(field.is_repeated() ? add : set))(&message, &field, *std::move(read));
+    return absl::OkStatus();
+  };
+  switch (field.cpp_type()) {
+    case FieldDescriptor::CPPTYPE_INT64:
+      return store(IntegerOf<int64_t>(value), &R::SetInt64, &R::AddInt64,
+                   "must be a 64-bit integer");
+    case FieldDescriptor::CPPTYPE_UINT64:
+      return store(IntegerOf<uint64_t>(value), &R::SetUInt64, &R::AddUInt64,
+                   "must be an unsigned 64-bit integer");
+    case FieldDescriptor::CPPTYPE_BOOL:
+      return store(value.is_boolean() ? std::optional(value.get<bool>()) : std::nullopt,
+                   &R::SetBool, &R::AddBool, "must be true or false");
+    case FieldDescriptor::CPPTYPE_STRING: {
+      using Setter = void (R::*)(Message*, const FieldDescriptor*, std::string) const;
+      return store(TextOf(value, field), Setter{&R::SetString}, Setter{&R::AddString},
+                   field.type() == FieldDescriptor::TYPE_BYTES ? "must be a string in base64"
+                                                               : "must be a string");
+    }
+    case FieldDescriptor::CPPTYPE_ENUM: {
+      if (!value.is_string()) {
+        return store(IntegerOf<int>(value), &R::SetEnumValue, &R::AddEnumValue,
+                     "must be a name or a number");
+      }
+      const auto* known = field.enum_type()->FindValueByName(value.get_ref<const std::string&>());
+      return known == nullptr ? absl::OkStatus()
+                              : store(std::optional(known), &R::SetEnum, &R::AddEnum, "");
+    }
+    case FieldDescriptor::CPPTYPE_MESSAGE:
+      if (!value.is_object()) {
+        return InvalidField(field, "must be an object");
+      }
+      return ReadObject(value, field.is_repeated() ? *reflection.AddMessage(&message, &field)
+                                                   : *reflection.MutableMessage(&message, &field));
+    default:
+      return InvalidField(field, "has a type that etcd's schema does not use");
+  }
+}
+
+const FieldDescriptor* FindField(const google::protobuf::Descriptor& type,
+                                 const std::string& name) {
+  for (int i = 0; i < type.field_count(); ++i) {
+    if (type.field(i)->name() == name || type.field(i)->json_name() == name) {
+      return type.field(i);
+    }
+  }
+  return nullptr;
+}
+
+absl::Status ReadObject(const Json& object, Message& message) {
+  for (const auto& [name, value] : object.get_ref<const Json::object_t&>()) {
+    const FieldDescriptor* field = FindField(*message.GetDescriptor(), name);
+    if (field == nullptr || value.is_null()) {
+      continue;
+    }
+    const auto* oneof = field->containing_oneof();
+    if (oneof != nullptr && message.GetReflection()->HasOneof(message, oneof)) {
+      return InvalidField(*field, "excludes another field that the request sets");
+    }
+    if (!field->is_repeated()) {
+      KVORUM_RETURN_IF_ERROR(ReadValue(value, *field, message));
+      continue;
+    }
+    if (!value.is_array()) {
+      return InvalidField(*field, "must be a list");
+    }
+    for (const Json& element : value) {
+      KVORUM_RETURN_IF_ERROR(ReadValue(element, *field, message));
+    }
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<std::string_view> JsonSplitter::Take(std::string_view& text) {
+  if (depth_ == 0) {
+    text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
+    if (!text.empty() && text.front() != '{') {
+      return absl::InvalidArgumentError("a request must be a JSON object");
+    }
+    values_ = 0;
+  }
+  size_t size = 0;
+  while (size < text.size() && (size == 0 || depth_ > 0)) {
+    const char c = text[size++];
+    if (is_in_string_) {
+      is_in_string_ = is_escaped_ || c != '"';
+      is_escaped_ = !is_escaped_ && c == '\\';
+      continue;
+    }
+    const bool opens = c == '{' || c == '[';
+    is_in_string_ = c == '"';
+    depth_ += opens ? 1 : 0;
+    depth_ -= c == '}' || c == ']' ? 1 : 0;
+    values_ += opens || c == ',' ? 1 : 0;
+    if (depth_ > kMaxDepth || values_ > kMaxValues) {
+      return absl::InvalidArgumentError(fmt::format(
+          "a JSON request may have at most {} values and {} levels", kMaxValues, kMaxDepth));
+    }
+  }
+  const std::string_view piece = text.substr(0, size);
+  text.remove_prefix(size);
+  return piece;
+}
+
+absl::StatusOr<std::string> JsonToWire(std::string_view json, const Message& prototype) {
+  const Json object = Json::parse(json, /*cb=*/nullptr, /*allow_exceptions=*/false);
+  if (!object.is_object()) {
+    return absl::InvalidArgumentError("the request is not valid JSON in UTF-8");
+  }
+  const std::unique_ptr<Message> message(prototype.New());
+  KVORUM_RETURN_IF_ERROR(ReadObject(object, *message));
+  return message->SerializeAsString();
+}
+
+}  // namespace kvorum::etcd
