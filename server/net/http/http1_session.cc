@@ -120,6 +120,10 @@ class Http1Session final : public Session, private Response {
         return Reject(431, fmt::format("the request head is larger than {} bytes",
                                        context_.limits.head_bytes));
       }
+      // Beast also waits for more if a short request line ends the head.
+      if (needs_more && stage_ == Stage::kHead && input.ends_with("\r\n\r\n")) {
+        return Reject(400, "the request is not valid HTTP: its first line is incomplete");
+      }
       if (needs_more) {
         return;
       }
