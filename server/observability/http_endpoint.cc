@@ -1,9 +1,7 @@
 #include "server/observability/http_endpoint.h"
 
-#include <fmt/format.h>
 #include <poll.h>
 #include <pthread.h>
-#include <strings.h>
 #include <sys/eventfd.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -25,63 +23,24 @@ namespace {
 
 constexpr int kPollMs = 500;  // at least so often overdue connections are closed
 constexpr Duration kPause = std::chrono::milliseconds(100);
-constexpr std::string_view kEndOfHead = "\r\n\r\n";
 // Small, so that a new connection is polled before later ones can displace it.
 constexpr int kAcceptsPerPoll = 8;
 // The path that each pool renders, and its number of threads.
 constexpr std::pair<std::string_view, int> kPools[] = {
     {"/livez", 1}, {"/readyz", 1}, {"/metrics", 2}, {"", 4}};
 
-std::string_view ReasonPhrase(int status) {
-  switch (status) {
-    case 200:
-      return "OK";
-    case 400:
-      return "Bad Request";
-    case 404:
-      return "Not Found";
-    case 405:
-      return "Method Not Allowed";
-    case 421:
-      return "Misdirected Request";
-    default:
-      return "Service Unavailable";
+HttpEndpoint::Answer AnswerOf(const HttpEndpoint::Pages& pages, const PageSession::Head& head) {
+  if (head.method != "GET" && head.method != "HEAD") {
+    return {.status = 405, .body = "only GET and HEAD\n"};
   }
+  const auto page = pages.find(head.path);
+  return page == pages.end() ? HttpEndpoint::Answer{.status = 404, .body = "no such page\n"}
+                             : page->second({.host = head.host, .query = head.query});
 }
 
-std::string Serialize(const HttpEndpoint::Answer& answer, bool with_body) {
-  return fmt::format(
-      "HTTP/1.1 {} {}\r\nContent-Type: {}\r\nContent-Length: {}\r\nConnection: close\r\n{}\r\n{}",
-      answer.status, ReasonPhrase(answer.status), answer.content_type, answer.body.size(),
-      answer.headers, with_body ? answer.body : "");
-}
-
-std::string TakeWord(std::string_view& text) {
-  const size_t end = std::min(text.find(' '), text.size());
-  const std::string word(text.substr(0, end));
-  text.remove_prefix(std::min(end + 1, text.size()));
-  return word;
-}
-
-// What header `name` says; empty: there is none.
-std::string_view FindHeader(std::string_view head, std::string_view name) {
-  for (size_t end = head.find("\r\n"); end != std::string_view::npos; end = head.find("\r\n")) {
-    head.remove_prefix(end + 2);
-    std::string_view line = head.substr(0, head.find("\r\n"));
-    if (line.size() > name.size() && line[name.size()] == ':' &&
-        ::strncasecmp(line.data(), name.data(), name.size()) == 0) {
-      line.remove_prefix(name.size() + 1);
-      line.remove_prefix(std::min(line.find_first_not_of(" \t"), line.size()));
-      return line.substr(0, line.find_last_not_of(" \t") + 1);
-    }
-  }
-  return {};
-}
-
-// Returns the path of the request in `head`, without its query.
-std::string PathOf(std::string_view head) {
-  TakeWord(head);
-  return std::string(head.substr(0, head.find_first_of("? \r")));
+std::string Serialize(HttpEndpoint::Answer answer, PageSession& session) {
+  session.Send(answer.status, answer.content_type, answer.headers, std::move(answer.body));
+  return session.TakeOutput();
 }
 
 // The kernel assigns the lowest free descriptor, so all descriptors below a new `fd` are in use.
@@ -93,23 +52,10 @@ bool AreDescriptorsShort(int fd) {
 }  // namespace
 
 std::string HttpEndpoint::Respond(const Pages& pages, std::string_view head) {
-  std::string_view line = head.substr(0, head.find("\r\n"));
-  const std::string method = TakeWord(line);
-  std::string path = TakeWord(line);
-  if (!line.starts_with("HTTP/1.")) {
-    return Serialize({.status = 400, .body = "not an HTTP/1 request\n"}, true);
-  }
-  if (method != "GET" && method != "HEAD") {
-    return Serialize({.status = 405, .body = "only GET and HEAD\n"}, true);
-  }
-  const size_t mark = path.find('?');
-  const std::string query = mark == std::string::npos ? "" : path.substr(mark + 1);
-  path = path.substr(0, mark);
-  const auto page = pages.find(path);
-  const Answer answer = page == pages.end()
-                            ? Answer{.status = 404, .body = "no such page\n"}
-                            : page->second({.host = FindHeader(head, "Host"), .query = query});
-  return Serialize(answer, method == "GET");
+  PageSession session;
+  session.Receive(std::string(head) + "\r\n\r\n");
+  return session.head().has_value() ? Serialize(AnswerOf(pages, *session.head()), session)
+                                    : session.TakeOutput();
 }
 
 absl::StatusOr<std::unique_ptr<HttpEndpoint>> HttpEndpoint::Start(const std::string& address,
@@ -240,30 +186,34 @@ bool HttpEndpoint::Receive(Connection& connection, TimePoint now) {
   if (count <= 0) {
     return count < 0 && (errno == EAGAIN || errno == EINTR);
   }
-  connection.request.append(bytes, static_cast<size_t>(count));
-  const size_t end = connection.request.find(kEndOfHead);
-  if (end == std::string::npos) {
-    return connection.request.size() <= kMaxRequestBytes;
+  connection.received += static_cast<size_t>(count);
+  PageSession& session = connection.response->session;
+  session.Receive({bytes, static_cast<size_t>(count)});
+  if (session.is_refused()) {
+    connection.response->bytes = session.TakeOutput();
+    connection.phase = Connection::Phase::kSending;
+  } else if (session.head().has_value()) {
+    Render(connection, now);
   }
-  Render(connection, connection.request.substr(0, end), now);
-  return true;
+  return session.head().has_value() || connection.received <= kMaxRequestBytes;
 }
 
-void HttpEndpoint::Render(Connection& connection, std::string head, TimePoint now) {
+void HttpEndpoint::Render(Connection& connection, TimePoint now) {
   connection.phase = Connection::Phase::kRendering;
   connection.deadline = kNever;
-  const auto own = pools_.find(PathOf(head));
+  const auto own = pools_.find(connection.response->session.head()->path);
   WorkerPool& pool = own != pools_.end() ? own->second : pools_.at("");
-  pool.Submit([this, head = std::move(head), weak = std::weak_ptr(connection.response),
+  pool.Submit([this, weak = std::weak_ptr(connection.response),
                latest = now + kConnectionTimeLimit](const absl::Status& admitted) {
     const std::shared_ptr<Response> response = weak.lock();
     if (response == nullptr) {
       return;  // the connection was closed
     }
-    response->bytes = admitted.ok() && ReadClock().now < latest
-                          ? Respond(pages_, head)
-                          : Serialize({.status = 503, .body = "too many requests; try again\n"},
-                                      !head.starts_with("HEAD "));
+    response->bytes =
+        Serialize(admitted.ok() && ReadClock().now < latest
+                      ? AnswerOf(pages_, *response->session.head())
+                      : Answer{.status = 503, .body = "too many requests; try again\n"},
+                  response->session);
     response->is_ready = true;
     eventfd_write(response_event_, 1);
   });

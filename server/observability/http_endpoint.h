@@ -16,14 +16,15 @@
 #include "server/base/time.h"
 #include "server/base/worker_pool.h"
 #include "server/net/listening_sockets.h"
+#include "server/observability/page_session.h"
 
 namespace kvorum {
 
 // A few read-only pages over HTTP for probes and Prometheus: GET only, one request per connection,
-// no more than that. Written by hand because the server that prometheus-cpp brings takes a second
-// to stop. Owned by the composition root. One thread serves the connections, and fixed pools render
-// the pages. /livez, /readyz and /metrics each have their own pool, so they never wait for another
-// page.
+// no more than that. It shares the protocol with http::Server, but not the loop, because it evicts
+// idle connections instead of refusing a probe. Owned by the composition root. One thread serves
+// the connections, and fixed pools render the pages. /livez, /readyz and /metrics each have their
+// own pool, so they never wait for another page.
 class HttpEndpoint {
  public:
   // At the limit, each new connection replaces the oldest idle one.
@@ -54,13 +55,15 @@ class HttpEndpoint {
   HttpEndpoint(const HttpEndpoint&) = delete;
   HttpEndpoint& operator=(const HttpEndpoint&) = delete;
 
-  // What is sent for `head`, the request up to its empty line.
+  // Returns the response to `head`, a request up to its empty line, without a connection.
   static std::string Respond(const Pages& pages, std::string_view head);
 
  private:
   // The result of a task in a pool. The task may outlive its connection.
   struct Response {
-    std::string bytes;  // only the task may touch it until `is_ready`
+    // From the start of the task until `is_ready`, only the task may use these.
+    PageSession session;
+    std::string bytes;
     std::atomic<bool> is_ready = false;
   };
 
@@ -73,7 +76,7 @@ class HttpEndpoint {
     const int fd;
     Phase phase = Phase::kReceiving;
     TimePoint deadline;  // of this phase
-    std::string request;
+    size_t received = 0;
     const std::shared_ptr<Response> response = std::make_shared<Response>();
     size_t sent = 0;
   };
@@ -84,7 +87,7 @@ class HttpEndpoint {
   void Serve(TimePoint now, std::span<const pollfd> polled);
   void Accept(int listener, TimePoint now);
   void CloseOldest();
-  void Render(Connection& connection, std::string head, TimePoint now);
+  void Render(Connection& connection, TimePoint now);
   static pollfd WhatToPoll(const Connection& connection);
   // True while the connection is to be kept.
   bool Receive(Connection& connection, TimePoint now);
