@@ -12,7 +12,8 @@ set(PARSED_BY
     server/metadata/configs/group_config_keys.cc server/metadata/configs/java_syntax.cc
     server/metadata/configs/topic_config_keys.cc server/metadata/paging.cc
     server/metadata/record_codec.cc server/metadata/request_checks.cc server/node/control_codec.cc
-    server/observability/http_endpoint.cc server/raft/voter_set.cc server/security/certificate_owner.cc
+    server/observability/http_endpoint.cc server/observability/page_session.cc
+    server/raft/voter_set.cc server/security/certificate_owner.cc
     server/rpc/peer/raft_codec.cc server/runtime/clock.cc storage/rocksdb/status_convert.cc
     storage/rocksdb/wal_check.cc)
 list(TRANSFORM PARSED_BY PREPEND ${CMAKE_SOURCE_DIR}/)
@@ -24,7 +25,7 @@ endforeach()
 
 if(NOT KVORUM_FUZZ)
   kvorum_test(fuzz_corpus_test LABEL unit SOURCES corpus_test.cc parsers.cc
-              DEPS kvorum_cmd kvorum_cli kvorum_kafka_view)
+              DEPS kvorum_cmd kvorum_cli kvorum_kafka_view kvorum_etcd_gateway)
   return()
 endif()
 
@@ -36,10 +37,12 @@ foreach(source ${PARSED_BY})
 endforeach()
 kvorum_binary(kvorum_fuzz SOURCES fuzzer.cc parsers.cc ${PARSED_BY}
               DEPS kvorum_certificates kvorum_client_headers kvorum_config kvorum_grpc kvorum_storage gRPC::grpc++
-                   kvorum_etcd_snapshot_file
+                   kvorum_etcd_gateway kvorum_etcd_snapshot_file
                    RocksDB::rocksdb-shared)
 set_target_properties(kvorum_fuzz PROPERTIES UNITY_BUILD_MODE GROUP)
 target_link_options(kvorum_fuzz PRIVATE -fsanitize=fuzzer)
 # What protoc writes is not ours to look into, and takes long to compile.
 target_compile_options(kvorum_protos PRIVATE -O0 -fno-sanitize=all)
 target_compile_options(kvorum_grpc PRIVATE -O0 -fno-sanitize=all)
+target_compile_options(kvorum_etcd_proto PRIVATE -O0 -fno-sanitize=all)
+target_compile_options(kvorum_server_protos PRIVATE -O0 -fno-sanitize=all)

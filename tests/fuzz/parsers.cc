@@ -11,6 +11,7 @@
 #include "tests/fuzz/control_batch.h"
 #include "tests/fuzz/endpoints.h"
 #include "tests/fuzz/error_details.h"
+#include "tests/fuzz/etcd_gateway.h"
 #include "tests/fuzz/etcd_snapshot.h"
 #include "tests/fuzz/guard.h"
 #include "tests/fuzz/host_port.h"
@@ -64,6 +65,9 @@ std::span<const Parser> Parsers() {
       {"raft_message", RaftMessageFault},
       {"certificates", CertificatesFault},
       {"http_request", HttpRequestFault},
+      {"etcd_http1", EtcdHttp1Fault},
+      {"etcd_http2", EtcdHttp2Fault},
+      {"etcd_json", EtcdJsonFault},
       {"kafka_request", KafkaRequestFault},
       {"page_token", PageTokenFault},
       {"config_value", ConfigValueFault},
