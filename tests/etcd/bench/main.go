@@ -54,7 +54,9 @@ func allRows() (rows []row) {
 		row{"list-whole", false, func(t *trial) []metric { return t.lists(0) }},
 		row{"idle-watches", false, (*trial).idleWatches},
 		row{"failover", false, (*trial).failover},
-		row{"memory", false, (*trial).memory})
+		row{"memory", false, (*trial).memory},
+		row{"upkeep", false, (*trial).upkeep},
+		row{"neighbour", false, (*trial).neighbour})
 }
 
 func median(values []float64) float64 {

@@ -150,10 +150,8 @@ func (t *trial) lists(pageSize int64) []metric {
 	return append(result.metrics(), metric{"growth of a member's heap MiB", peak - before})
 }
 
-// idleWatches measures puts before and after it has opened watches of other keys and prefixes, 100 on each stream.
-func (t *trial) idleWatches() []metric {
-	t.fill(keyCount, 256)
-	without := t.load(64, t.put, nil)
+// openIdleWatches opens 10,000 watches of unused keys and prefixes, 100 on each stream.
+func (t *trial) openIdleWatches() {
 	for group := range max(1, int(100**scale)) {
 		stream, err := pb.NewWatchClient(t.client.ActiveConnection()).Watch(t.ctx)
 		cluster.Must(t, err)
@@ -169,6 +167,12 @@ func (t *trial) idleWatches() []metric {
 			}
 		}
 	}
+}
+
+func (t *trial) idleWatches() []metric {
+	t.fill(keyCount, 256)
+	without := t.load(64, t.put, nil)
+	t.openIdleWatches()
 	with := t.load(64, t.put, nil)
 	return append(with.metrics(), metric{"CPU with watches over without", with.perCall(with.server) / without.perCall(without.server)})
 }

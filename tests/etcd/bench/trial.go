@@ -50,9 +50,12 @@ func runTrial(r row, isEtcd bool) []metric {
 	defer cancel()
 	options := cluster.Options{Etcd: isEtcd, TLS: r.tls, Flags: strings.Fields(*flags)}
 	if isEtcd {
-		options.Flags = []string{"--quota-backend-bytes=8000000000"}
-	} else if r.name == "memory" || *scale > 1 {
-		options.TenantFlags = []string{"--max-bytes=4GiB"}
+		options.Flags = nil
+	}
+	if r.name == "memory" || *scale > 1 {
+		if options.TenantFlags = []string{"--max-bytes=4GiB"}; isEtcd {
+			options.Flags = []string{"--quota-backend-bytes=8000000000"}
+		}
 	}
 	t.Cluster = cluster.Start(t, options)
 	t.client = t.Client(clientv3.Config{})
