@@ -4,6 +4,7 @@
 #include <google/protobuf/descriptor.h>
 
 #include <algorithm>
+#include <tuple>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
@@ -109,10 +110,10 @@ constexpr Route kRoutes[] = {
 
 void AddSchema(Route& route) {
   // Using a message of each file makes the linker keep that file's descriptors.
-  etcdserverpb::RangeRequest::descriptor();
-  v3lockpb::LockRequest::descriptor();
-  v3electionpb::CampaignRequest::descriptor();
-  grpc::health::v1::HealthCheckRequest::descriptor();
+  std::ignore = etcdserverpb::RangeRequest::descriptor();
+  std::ignore = v3lockpb::LockRequest::descriptor();
+  std::ignore = v3electionpb::CampaignRequest::descriptor();
+  std::ignore = grpc::health::v1::HealthCheckRequest::descriptor();
   const google::protobuf::MethodDescriptor* method =
       google::protobuf::DescriptorPool::generated_pool()->FindMethodByName(
           fmt::format("{}.{}", route.service, route.name));

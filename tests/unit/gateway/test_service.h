@@ -139,7 +139,9 @@ class TestService final : public Service {
 
     void Range(const std::string& message) {
       etcdserverpb::RangeRequest request;
-      request.ParseFromString(message);
+      if (!request.ParseFromString(message)) {
+        return Finish(absl::InternalError("malformed"));
+      }
       keys_left_ = std::clamp<int64_t>(request.limit(), 0, 100'000);
       breaks_at_ = request.key() == "break" ? keys_left_ - 1'000 : -1;
       etcdserverpb::RangeResponse first;
@@ -170,7 +172,9 @@ class TestService final : public Service {
 
     void Watch(const std::string& message) {
       etcdserverpb::WatchRequest request;
-      request.ParseFromString(message);
+      if (!request.ParseFromString(message)) {
+        return Finish(absl::InternalError("malformed"));
+      }
       etcdserverpb::WatchResponse response;
       response.set_created(true);
       response.set_watch_id(received_);
