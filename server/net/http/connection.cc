@@ -22,6 +22,7 @@ void Connection::Start() {
   if (stream_.tls() == nullptr) {
     return OnReady();
   }
+  first_bytes_timer_.Restart();  // the handshake has the same limit
   stream_.Handshake(
       [this, self = shared_from_this()](bool ok) { ok ? OnReady() : Close(stream_.tls_error()); });
 }

@@ -55,6 +55,16 @@ TEST_F(TlsGatewayTest, RefusesPlaintextAndForeignCertificates) {
   EXPECT_TRUE(Eventually([&] { return server_->numbers().handshake_failures == 2; }));
 }
 
+TEST_F(TlsGatewayTest, ClosesAConnectionWithASilentOrDrippingHandshake) {
+  options_.limits.head = kShortLimit;
+  EXPECT_EQ(Exchange(""), "");
+  TestSocket dripping(port());
+  dripping.Send({"\x16\x03\x01\x3f\x00", 5});  // a record of 16,128 bytes
+  EXPECT_TRUE(Eventually([&] { return !dripping.Send("x"); }));
+  // Admission's later deadline would count these as failures.
+  EXPECT_EQ(server_->numbers().handshake_failures, 0);
+}
+
 TEST_F(TlsGatewayTest, NewConnectionsUseARenewedCertificate) {
   Http2Client before(port());
   before.socket().StartTls(kBothProtocols);
