@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <type_traits>
 #include <utility>
 
 #include "server/base/check.h"
@@ -23,7 +24,9 @@ namespace kvorum {
 //
 // Ordered by <=>, also with other types of queries. One comparison per level, since in a large
 // map each looks at memory that is in no cache.
-template <typename Key, typename Value>
+//
+// With `IsRanked`, each node stores the size of its subtree, which Rank needs.
+template <typename Key, typename Value, bool IsRanked = false>
 class PersistentMap {
   static constexpr size_t kMaxHeight = 48;  // an AVL tree of 2^32 entries is at most 46 high
 
@@ -220,6 +223,22 @@ class PersistentMap {
     return last;
   }
 
+  // Returns the number of keys that are less than `key`, in O(log n).
+  template <typename Query>
+  size_t Rank(const Query& key) const {
+    static_assert(IsRanked);
+    size_t rank = 0;
+    for (const Node* node = root_; node != nullptr;) {
+      if (node->entry.key < key) {
+        rank += Count(node->left) + 1;
+        node = node->right;
+      } else {
+        node = node->left;
+      }
+    }
+    return rank;
+  }
+
   // Checks order, balance, heights and size: for tests. O(n).
   void CheckStructure() const {
     size_t count = 0;
@@ -234,11 +253,16 @@ class PersistentMap {
   }
 
  private:
+  struct NoCount {
+    constexpr NoCount(uint32_t /*count*/) {}  // NOLINT(google-explicit-constructor)
+  };
+
   struct Node {
     explicit Node(Entry e) : entry(std::move(e)) {}
 
     std::atomic<uint32_t> reference_count{1};
     uint8_t height = 1;
+    [[no_unique_address]] std::conditional_t<IsRanked, uint32_t, NoCount> count = 1;
     Node* left = nullptr;
     Node* right = nullptr;
     Entry entry;
@@ -269,6 +293,7 @@ class PersistentMap {
     }
     Node* copy = new Node(node->entry);
     copy->height = node->height;
+    copy->count = node->count;
     copy->left = Share(node->left);
     copy->right = Share(node->right);
     Release(node);
@@ -277,7 +302,18 @@ class PersistentMap {
 
   static int Height(const Node* node) { return node == nullptr ? 0 : node->height; }
 
+  static uint32_t Count(const Node* node) { return node == nullptr ? 0 : node->count; }
+
+  static void AddToCount([[maybe_unused]] Node* node, [[maybe_unused]] int change) {
+    if constexpr (IsRanked) {
+      node->count += change;
+    }
+  }
+
   static void UpdateHeight(Node* node) {
+    if constexpr (IsRanked) {
+      node->count = Count(node->left) + Count(node->right) + 1;
+    }
     const int left = Height(node->left);
     const int right = Height(node->right);
     node->height = static_cast<uint8_t>((left > right ? left : right) + 1);
@@ -334,6 +370,7 @@ class PersistentMap {
     Node*& side = order < 0 ? node->left : node->right;
     const int height = Height(side);
     side = InsertAt(side, entry, is_new);
+    AddToCount(node, is_new ? 1 : 0);
     // Mostly the height stays, and then the other side, which is in no cache, is not looked at.
     return Height(side) == height ? node : Rebalance(node);
   }
@@ -349,6 +386,7 @@ class PersistentMap {
     Node*& side = order < 0 ? node->left : node->right;
     const int height = Height(side);
     side = EraseAt(side, key);
+    AddToCount(node, -1);
     return Height(side) == height ? node : Rebalance(node);
   }
 
@@ -379,6 +417,7 @@ class PersistentMap {
     }
     const int height = Height(node->left);
     node->left = TakeFirst(node->left, first);
+    AddToCount(node, -1);
     return Height(node->left) == height ? node : Rebalance(node);
   }
 
@@ -391,6 +430,9 @@ class PersistentMap {
     KVORUM_CHECK(left - right <= 1 && right - left <= 1, "heights {} and {}", left, right);
     const int height = (left > right ? left : right) + 1;
     KVORUM_CHECK(height == node->height, "height {} noted as {}", height, node->height);
+    if constexpr (IsRanked) {
+      KVORUM_CHECK(node->count == Count(node->left) + Count(node->right) + 1, "wrong count");
+    }
     return height;
   }
 
