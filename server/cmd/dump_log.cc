@@ -9,7 +9,7 @@
 #include "server/base/exit_codes.h"
 #include "server/base/status_macros.h"
 #include "server/cmd/print.h"
-#include "server/metadata/credentials/credentials_image.h"
+#include "server/metadata/hide_secrets.h"
 #include "server/offline/offline_replica.h"
 
 namespace kvorum {

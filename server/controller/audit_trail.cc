@@ -17,7 +17,7 @@ bool IsAudited(const v1::MetadataRecord& record) {
   return record.has_access_control_entry() || record.has_remove_access_control_entry() ||
          record.has_user_scram_credential() || record.has_remove_user_scram_credential() ||
          record.has_feature_level() || record.has_block() || record.has_remove_block() ||
-         record.has_topic_policy() || record.has_remove_topic_policy();
+         record.has_topic_policy() || record.has_remove_topic_policy() || record.has_tenant();
 }
 
 std::string Describe(const v1::MetadataRecord& record, const MetadataImage& before) {

@@ -12,7 +12,11 @@ void AddChangedEntities(const v1::MetadataRecord& record, const MetadataImage& b
                         std::vector<EntityId>& entities) {
   const auto add = [&entities](EntityId entity) { entities.push_back(entity); };
   const Overloaded visit{
-      [&](const auto& inner) { add(EntityOf(inner)); },
+      [&]<typename Record>([[maybe_unused]] const Record& inner) {
+        if constexpr (!TenantData<Record>) {
+          add(EntityOf(inner));
+        }
+      },
       [](const v1::NoOpRecord&) {},
       [](const v1::CompletedRequestRecord&) {},
       [](const v1::ExpireRequestsRecord&) {},

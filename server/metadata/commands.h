@@ -24,6 +24,7 @@
 #include "server/metadata/producer_ids/producer_ids_commands.h"
 #include "server/metadata/quotas/quotas_commands.h"
 #include "server/metadata/sessions/sessions_commands.h"
+#include "server/metadata/tenants/tenants_commands.h"
 #include "server/metadata/topics/topics_commands.h"
 #include "server/metadata/transactions/transactions_commands.h"
 
@@ -43,7 +44,8 @@ using CommandRequest =
                  v1::ResumeKafkaRequest, v1::HandBackRequest, v1::SetPolicyRequest,
                  v1::DeletePolicyRequest, v1::AlterBalanceRequest, v1::AssignReplicasToDirsRequest,
                  v1::ClaimPartitionsRequest, v1::PutExpiringEntryRequest, v1::DeleteEntriesRequest,
-                 v1::AlterEntryLimitsRequest, v1::UpdateEntryRequest>;
+                 v1::AlterEntryLimitsRequest, v1::UpdateEntryRequest, v1::CreateTenantRequest,
+                 v1::AlterTenantRequest, v1::DeleteTenantRequest, v1::ImportTenantRequest>;
 
 // Every request that reads it: those with a Query.
 using QueryRequest =
@@ -54,7 +56,7 @@ using QueryRequest =
                  v1::ListEntryNamespacesRequest, v1::GetBrokerRequest,
                  v1::DescribePartitionsRequest, v1::ListPartitionReassignmentsRequest,
                  v1::ListSessionsRequest, v1::ListPoliciesRequest, v1::CheckPoliciesRequest,
-                 v1::DescribeKafkaRequest, v1::GetEntriesRequest>;
+                 v1::DescribeKafkaRequest, v1::GetEntriesRequest, v1::ListTenantsRequest>;
 
 // Their answers, in the same order. These are declared for their types only.
 template <typename... Requests>

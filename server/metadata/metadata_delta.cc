@@ -26,7 +26,9 @@ void ReplayIfIts(ImageDelta<Image>& domain, const Record& record, Offset offset)
 }  // namespace
 
 MetadataDelta::MetadataDelta(const MetadataImage& base, const MetadataImage* twin)
-    : domains_(base.images()), twin_entries_(twin == nullptr ? nullptr : &twin->entries()) {}
+    : domains_(base.images()),
+      twin_entries_(twin == nullptr ? nullptr : &twin->entries()),
+      twin_tenants_(twin == nullptr ? nullptr : &twin->tenants()) {}
 
 template <typename Record>
 void MetadataDelta::ReplayInItsDomain(const Record& record, Offset offset) {
@@ -162,6 +164,9 @@ void MetadataDelta::Replay(const v1::MetadataRecord& record, Offset offset) {
           },
           [&](const v1::EntryRecord& inner) {
             Change<EntriesImage>().Replay(inner, offset, Get<BrokersImage>(), twin_entries_);
+          },
+          [&](const v1::TenantRevisionRecord& inner) {
+            Change<TenantsImage>().Replay(inner, offset, twin_tenants_);
           },
           [&](const v1::ConfigRecord& inner) {
             Change<ConfigsImage>().Replay(inner, offset, Get<TopicsImage>());

@@ -57,6 +57,9 @@ class MetadataDelta {
   // image, all with the last offset the snapshot contains.
   void Replay(const v1::MetadataRecord& record, Offset offset);
 
+  // Returns a counter of the tenants' keys that replays have changed.
+  int64_t tenant_changes() const { return Get<TenantsImage>().applied_changes; }
+
   // The image with everything replayed so far. May be called again after more.
   std::shared_ptr<const MetadataImage> Apply(const Provenance& provenance);
 
@@ -92,6 +95,7 @@ class MetadataDelta {
 
   Domains::Each<ImageDelta> domains_;
   const EntriesImage* twin_entries_;
+  const TenantsImage* twin_tenants_;
 };
 
 }  // namespace kvorum

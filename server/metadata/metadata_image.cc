@@ -3,6 +3,16 @@
 #include <utility>
 
 namespace kvorum {
+namespace {
+
+std::shared_ptr<const MetadataImage> WithTenants(const MetadataImage& image, TenantsImage tenants) {
+  MetadataImage::Images images = image.images();
+  std::get<SharedImage<TenantsImage>>(images) =
+      std::make_shared<const TenantsImage>(std::move(tenants));
+  return std::make_shared<const MetadataImage>(image.provenance(), std::move(images));
+}
+
+}  // namespace
 
 MetadataImage::MetadataImage() {
   std::apply(
@@ -21,6 +31,15 @@ std::shared_ptr<const MetadataImage> MetadataImage::Empty() {
 
 uint64_t MetadataImage::StateHash() const {
   return std::apply([](const auto&... images) { return (images->state_hash + ...); }, images_);
+}
+
+std::shared_ptr<const MetadataImage> WithoutTenants(std::shared_ptr<const MetadataImage> image) {
+  return image->tenants().by_id.empty() ? std::move(image) : WithTenants(*image, {});
+}
+
+std::shared_ptr<const MetadataImage> WithoutHistories(std::shared_ptr<const MetadataImage> image) {
+  return image->tenants().by_id.empty() ? std::move(image)
+                                        : WithTenants(*image, image->tenants().WithoutHistory());
 }
 
 }  // namespace kvorum

@@ -21,6 +21,7 @@
 #include "server/metadata/quotas/quotas_image.h"
 #include "server/metadata/requests/requests_image.h"
 #include "server/metadata/sessions/sessions_image.h"
+#include "server/metadata/tenants/tenants_image.h"
 #include "server/metadata/topics/topics_image.h"
 
 namespace kvorum {
@@ -31,7 +32,7 @@ namespace kvorum {
 using Domains = DomainList<FeaturesImage, BrokersImage, TopicsImage, ConfigsImage, QuotasImage,
                            ProducerIdsImage, AclsImage, CredentialsImage, EntriesImage, StoreImage,
                            SessionsImage, ClaimsImage, BlocksImage, KafkaImage, PoliciesImage,
-                           BalanceImage, RequestsImage>;
+                           BalanceImage, TenantsImage, RequestsImage>;
 
 template <typename Image>
 using SharedImage = std::shared_ptr<const Image>;
@@ -72,6 +73,7 @@ class MetadataImage {
   const KafkaImage& kafka() const { return Get<KafkaImage>(); }
   const PoliciesImage& policies() const { return Get<PoliciesImage>(); }
   const BalanceImage& balance() const { return Get<BalanceImage>(); }
+  const TenantsImage& tenants() const { return Get<TenantsImage>(); }
   const RequestsImage& requests() const { return Get<RequestsImage>(); }
 
   // Returns the sum of the hashes of all entities in O(1). It is equal on all nodes that have
@@ -82,5 +84,10 @@ class MetadataImage {
   Provenance provenance_;
   Images images_;
 };
+
+// Returns `image` without its tenants, for readers that hold an image for long and never see them.
+std::shared_ptr<const MetadataImage> WithoutTenants(std::shared_ptr<const MetadataImage> image);
+// Returns `image` without the tenants' histories, as a backup holds it.
+std::shared_ptr<const MetadataImage> WithoutHistories(std::shared_ptr<const MetadataImage> image);
 
 }  // namespace kvorum

@@ -215,6 +215,9 @@ int32_t MinMetadataLevel(const v1::MetadataRecord& record) {
     case v1::MetadataRecord::kExpireRequests:
       return record.expire_requests().evictions().empty() ? kFirstLevel : kRequestOwnersLevel;
     case v1::MetadataRecord::kWriteReason:
+      if (record.write_reason().has_outcome()) {
+        return kTenantsLevel;
+      }
       return record.write_reason().principal().empty() && record.write_reason().address().empty()
                  ? kReasonsLevel
                  : kCallersLevel;

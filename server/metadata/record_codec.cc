@@ -100,18 +100,36 @@ bool HasUnknownEnumValuesWithin(const google::protobuf::Message& message) {
   return false;
 }
 
-// These come by the million, and have no messages and one enum at most: checked without
+// These come by the million, and have few messages and one enum at most: checked without
 // reflection on every field, as entries are.
 template <typename Inner>
 inline constexpr bool kIsFlat =
     std::is_same_v<Inner, v1::TopicRecord> || std::is_same_v<Inner, v1::PartitionRecord> ||
     std::is_same_v<Inner, v1::PartitionChangeRecord> ||
     std::is_same_v<Inner, v1::CompletedRequestRecord> ||
-    std::is_same_v<Inner, v1::WriteReasonRecord>;
+    std::is_same_v<Inner, v1::WriteReasonRecord> ||
+    std::is_same_v<Inner, v1::TenantRevisionRecord> ||
+    std::is_same_v<Inner, v1::TenantContentRecord>;
+
+template <typename Generated>
+bool AnyHasUnknownFields(const google::protobuf::RepeatedPtrField<Generated>& messages) {
+  return std::any_of(messages.begin(), messages.end(),
+                     [](const Generated& message) { return HasUnknownFields(message); });
+}
 
 template <typename Inner>
 bool HasUnknownContent(const Inner& inner) {
-  if constexpr (kIsFlat<Inner>) {
+  if constexpr (std::is_same_v<Inner, v1::WriteReasonRecord>) {
+    return HasUnknownFields(inner) || (inner.has_outcome() && HasUnknownFields(inner.outcome()));
+  } else if constexpr (std::is_same_v<Inner, v1::TenantRevisionRecord>) {
+    return HasUnknownFields(inner) || AnyHasUnknownFields(inner.operations());
+  } else if constexpr (std::is_same_v<Inner, v1::TenantContentRecord>) {
+    return HasUnknownFields(inner) || AnyHasUnknownFields(inner.leases()) ||
+           AnyHasUnknownFields(inner.keys()) ||
+           std::any_of(inner.changes().begin(), inner.changes().end(), [](const auto& change) {
+             return HasUnknownFields(change) || HasUnknownFields(change.before());
+           });
+  } else if constexpr (kIsFlat<Inner>) {
     return HasUnknownFields(inner);
   } else if constexpr (std::is_same_v<Inner, v1::EntryRecord>) {
     return HasUnknownFields(inner) || (inner.has_owner() && HasUnknownFields(inner.owner()));

@@ -99,6 +99,22 @@ decltype(auto) VisitRecord(const v1::MetadataRecord& record, Visitor&& visitor) 
       return visitor(record.expiry_clock());
     case v1::MetadataRecord::kEntryLimits:
       return visitor(record.entry_limits());
+    case v1::MetadataRecord::kTenant:
+      return visitor(record.tenant());
+    case v1::MetadataRecord::kRemoveTenant:
+      return visitor(record.remove_tenant());
+    case v1::MetadataRecord::kTenantRevision:
+      return visitor(record.tenant_revision());
+    case v1::MetadataRecord::kTenantLease:
+      return visitor(record.tenant_lease());
+    case v1::MetadataRecord::kTenantCompaction:
+      return visitor(record.tenant_compaction());
+    case v1::MetadataRecord::kTenantContent:
+      return visitor(record.tenant_content());
+    case v1::MetadataRecord::kTenantPurge:
+      return visitor(record.tenant_purge());
+    case v1::MetadataRecord::kEtcdMember:
+      return visitor(record.etcd_member());
     case v1::MetadataRecord::RECORD_NOT_SET:
       break;
   }
@@ -137,9 +153,10 @@ enum MetadataLevel : int32_t {
   kServicesLevel = 9,        // the topics of brokers, ephemeral nodes and prepared moves
   kPlacementLevel = 10,      // capacities, and the configs for parking, loads and standbys
   kStoreLevel = 10,          // large values, and the statistics, expiry and limits of entries
+  kTenantsLevel = 11,        // tenants
 };
 inline constexpr int32_t kMinMetadataLevel = kFirstLevel;
-inline constexpr int32_t kMaxMetadataLevel = 10;
+inline constexpr int32_t kMaxMetadataLevel = 11;
 
 // What a cluster may hold from each level on, from the first: a downgrade below it would lose that.
 inline constexpr std::array kHeldFromLevel = {
@@ -161,6 +178,7 @@ inline constexpr std::array kHeldFromLevel = {
     "exclusive partitions, or the config levelling.delay.ms",
     "nodes with a capacity, configs for parking, loads or standbys, "
     "values above 64 KiB, entries with a time to live, or changed limits of the store",
+    "tenants",
 };
 static_assert(kHeldFromLevel.size() == kMaxMetadataLevel);
 
@@ -234,6 +252,15 @@ constexpr RecordTraits TraitsOf(v1::MetadataRecord::RecordCase kind) {
     case v1::MetadataRecord::kExpiryClock:
     case v1::MetadataRecord::kEntryLimits:
       return {.since = kStoreLevel, .is_private = true};
+    case v1::MetadataRecord::kTenant:
+    case v1::MetadataRecord::kRemoveTenant:
+    case v1::MetadataRecord::kTenantRevision:
+    case v1::MetadataRecord::kTenantLease:
+    case v1::MetadataRecord::kTenantCompaction:
+    case v1::MetadataRecord::kTenantContent:
+    case v1::MetadataRecord::kTenantPurge:
+    case v1::MetadataRecord::kEtcdMember:
+      return {.since = kTenantsLevel, .is_private = true};
   }
   return {};
 }

@@ -117,6 +117,7 @@ absl::StatusOr<bool> RestoreRecord(const RestoreJumps& jumps, v1::MetadataRecord
     case v1::MetadataRecord::kSession:
     case v1::MetadataRecord::kLease:
     case v1::MetadataRecord::kClaims:
+    case v1::MetadataRecord::kEtcdMember:
     case v1::MetadataRecord::kKafkaHistory:  // every earlier position is refused anyway
       return false;
     case v1::MetadataRecord::kConfig:

@@ -51,7 +51,11 @@ std::string BindingLogText(const v1::AclBinding& acl) {
 ThingChange DescribeChange(const v1::MetadataRecord& record, TopicNameOf topic_name) {
   ThingChange out;
   const Overloaded visit{
-      [&](const auto& r) { out = ChangeOf(r); },
+      [&]<typename Record>([[maybe_unused]] const Record& r) {
+        if constexpr (!TenantData<Record>) {
+          out = ChangeOf(r);
+        }
+      },
       [](const v1::NoOpRecord&) {},
       [](const v1::CompletedRequestRecord&) {},
       [](const v1::ExpireRequestsRecord&) {},
@@ -98,6 +102,9 @@ std::string ToLogText(const ThingChange& change) {
   if (change.mechanism() != v1::SCRAM_MECHANISM_UNSPECIFIED) {
     text += " mechanism=" +
             WithoutType(v1::ScramMechanism_Name(change.mechanism()), "SCRAM_MECHANISM_");
+  }
+  if (change.kind() == v1::THING_KIND_TENANT && !change.setting().empty()) {
+    text += fmt::format(" change={:?}", std::string_view(change.setting()));
   }
   return text + (change.has_acl() ? BindingLogText(change.acl()) : "");
 }

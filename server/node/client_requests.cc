@@ -353,8 +353,7 @@ void ClientRequests::HandleReadImage(Now now, Done<std::shared_ptr<const Metadat
   });
 }
 
-v1::BackupHead ClientRequests::HeadOfBackup(Now now) const {
-  const MetadataImage& image = *ports_.applier.image();
+v1::BackupHead ClientRequests::HeadOfBackup(Now now, const MetadataImage& image) const {
   v1::BackupHead head;
   head.set_cluster_id(ports_.config.cluster_id);
   *head.mutable_end() = ToPosition(image.provenance().position());
@@ -379,7 +378,8 @@ void ClientRequests::HandleDownloadBackup(Now now, const v1::DownloadBackupReque
   const auto give = [=, this, done = std::move(done)](absl::Status status) {
     status.Update(CheckMayAsk(request, context, /*allows_superseded=*/is_contested));
     if (status.ok()) {
-      done(BackupSource{HeadOfBackup(now), ports_.applier.image(), downloads_.Add(context.caller)});
+      const auto image = WithoutHistories(ports_.applier.image());
+      done(BackupSource{HeadOfBackup(now, *image), image, downloads_.Add(context.caller)});
     } else {
       done(std::move(status));
     }

@@ -182,7 +182,7 @@ class ClientRequests {
   void AskBalanceDriver(Now now, const Request& request, const RequestContext& context,
                         Done<Response> done,
                         std::function<void(controller::BalanceDriver&, Done<Response>)> ask);
-  v1::BackupHead HeadOfBackup(Now now) const;
+  v1::BackupHead HeadOfBackup(Now now, const MetadataImage& image) const;
   // Wraps `done` so that the reply gets this node's response header.
   template <typename T>
   Done<T> WithHeader(Done<T> done) const;

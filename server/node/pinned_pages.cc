@@ -73,7 +73,7 @@ std::string PinnedPages::Pin(TimePoint now, std::shared_ptr<const MetadataImage>
     EvictOne();
   }
   Pinned& pinned = images_[offset];
-  pinned.image = std::move(image);
+  pinned.image = WithoutTenants(std::move(image));
   pinned.last_page = now;
   pinned.open_lists += page.is_first || pinned.open_lists == 0 ? 1 : 0;
   pinned.was_continued = pinned.was_continued || !page.is_first;

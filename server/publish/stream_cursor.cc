@@ -110,6 +110,7 @@ void StreamCursor::BeginSnapshot(const std::optional<v1::Reset>& reset) {
     phase_ = Phase::kLocating;
     return;
   }
+  image = WithoutTenants(std::move(image));
   CatchUpRing();
   if (!is_greeted_) {
     AddHello(state_.position(), true);

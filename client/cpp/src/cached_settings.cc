@@ -62,6 +62,14 @@ SettingsState::Problem SettingsState::Apply(const v1::MetadataRecord& record) {
     case v1::MetadataRecord::kClaimGeneration:
     case v1::MetadataRecord::kExpiryClock:
     case v1::MetadataRecord::kEntryLimits:
+    case v1::MetadataRecord::kTenant:
+    case v1::MetadataRecord::kRemoveTenant:
+    case v1::MetadataRecord::kTenantRevision:
+    case v1::MetadataRecord::kTenantLease:
+    case v1::MetadataRecord::kTenantCompaction:
+    case v1::MetadataRecord::kTenantContent:
+    case v1::MetadataRecord::kTenantPurge:
+    case v1::MetadataRecord::kEtcdMember:
     case v1::MetadataRecord::kKafkaCluster:
     case v1::MetadataRecord::kKafkaQuorum:
     case v1::MetadataRecord::kKafkaHistory:

@@ -28,6 +28,7 @@
 #include "kvorum/v1/retry.pb.h"
 #include "kvorum/v1/schema_lists.h"
 #include "kvorum/v1/session.grpc.pb.h"
+#include "kvorum/v1/tenant.grpc.pb.h"
 #include "kvorum/v1/topic.grpc.pb.h"
 
 namespace kvorum::client {

@@ -54,17 +54,6 @@ void CredentialsImage::Replay(const v1::RemoveUserScramCredentialRecord& record,
   credentials.Erase(key);
 }
 
-void HideSecrets(v1::MetadataRecord& record) {
-  if (record.has_user_scram_credential()) {
-    record.mutable_user_scram_credential()->clear_salt();
-    record.mutable_user_scram_credential()->clear_stored_key();
-    record.mutable_user_scram_credential()->clear_server_key();
-  }
-  if (record.has_config()) {
-    record.mutable_config()->clear_secret();
-  }
-}
-
 CredentialsImage::Cursor CredentialsImage::Records() const {
   return {credentials, [](const auto& entry, v1::MetadataRecord& record) {
             *record.mutable_user_scram_credential() = *entry.value;

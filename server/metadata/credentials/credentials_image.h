@@ -43,8 +43,4 @@ EntityId EntityOf(const v1::RemoveUserScramCredentialRecord& record);
 v1::ThingChange ChangeOf(const v1::UserScramCredentialRecord& record);
 v1::ThingChange ChangeOf(const v1::RemoveUserScramCredentialRecord& record);
 
-// Takes a credential's salt and keys, or a config that may be a secret, out of `record`: for
-// whoever prints it.
-void HideSecrets(v1::MetadataRecord& record);
-
 }  // namespace kvorum

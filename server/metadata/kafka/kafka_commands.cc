@@ -236,6 +236,9 @@ absl::StatusOr<CommandResult<v1::EnableKafkaResponse>> Execute(
     KVORUM_RETURN_IF_ERROR(CheckSameKafkaSetup(image, setup));
     return result;
   }
+  if (!image.tenants().by_id.empty()) {
+    return InvalidRequest("a cluster with tenants cannot serve Kafka; delete the tenants first");
+  }
   KVORUM_RETURN_IF_ERROR(CheckFeaturesForKafka(image.features()));
   KVORUM_RETURN_IF_ERROR(CheckVotersForKafka(voters, image.brokers()));
   KVORUM_RETURN_IF_ERROR(CheckBrokersForKafka(image.brokers(), setup));

@@ -33,7 +33,8 @@ using NoOperation =
                  v1::CloseSessionRequest, v1::EnableKafkaRequest, v1::ResumeKafkaRequest,
                  v1::HandBackRequest, v1::SetPolicyRequest, v1::DeletePolicyRequest,
                  v1::AlterBalanceRequest, v1::AssignReplicasToDirsRequest, v1::CommitRequest,
-                 v1::ClaimPartitionsRequest, v1::AlterEntryLimitsRequest>;
+                 v1::ClaimPartitionsRequest, v1::AlterEntryLimitsRequest, v1::CreateTenantRequest,
+                 v1::AlterTenantRequest, v1::DeleteTenantRequest, v1::ImportTenantRequest>;
 static_assert(std::variant_size_v<CommandRequest> ==
                   std::variant_size_v<std::variant<KVORUM_OPERATIONS>> +
                       std::variant_size_v<NoOperation>,

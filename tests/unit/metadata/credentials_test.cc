@@ -3,6 +3,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "server/metadata/hide_secrets.h"
 #include "server/metadata/image_text.h"
 #include "tests/unit/metadata/metadata_world.h"
 

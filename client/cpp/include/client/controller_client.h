@@ -24,6 +24,7 @@
 #include "kvorum/v1/quorum.pb.h"
 #include "kvorum/v1/quota.pb.h"
 #include "kvorum/v1/session.pb.h"
+#include "kvorum/v1/tenant.pb.h"
 #include "kvorum/v1/topic.pb.h"
 
 namespace kvorum::client {
@@ -152,6 +153,16 @@ class ControllerClient {
   Result<v1::CheckStopResponse> CheckStop(v1::CheckStopRequest request,
                                           const CallOptions& call = {});
   Result<v1::ReportSizesResponse> ReportSizes(v1::ReportSizesRequest request,
+                                              const CallOptions& call = {});
+  Result<v1::CreateTenantResponse> CreateTenant(v1::CreateTenantRequest request,
+                                                const CallOptions& call = {});
+  Result<v1::AlterTenantResponse> AlterTenant(v1::AlterTenantRequest request,
+                                              const CallOptions& call = {});
+  Result<v1::DeleteTenantResponse> DeleteTenant(v1::DeleteTenantRequest request,
+                                                const CallOptions& call = {});
+  Result<v1::ImportTenantResponse> ImportTenant(v1::ImportTenantRequest request,
+                                                const CallOptions& call = {});
+  Result<v1::ListTenantsResponse> ListTenants(v1::ListTenantsRequest request,
                                               const CallOptions& call = {});
   Result<v1::SetPolicyResponse> SetPolicy(v1::SetPolicyRequest request,
                                           const CallOptions& call = {});

@@ -1,0 +1,207 @@
+#include "server/metadata/tenants/keyspace.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "server/base/check.h"
+
+namespace kvorum::tenants {
+namespace {
+
+uint64_t HashOfLease(LeaseId id, int64_t ttl_seconds) {
+  return HashNumbers({static_cast<uint64_t>(id), static_cast<uint64_t>(ttl_seconds)});
+}
+
+}  // namespace
+
+uint64_t Keyspace::Hash() const {
+  return HashNumbers({content_hash_, history_hash_, static_cast<uint64_t>(revision_),
+                      static_cast<uint64_t>(compacted_), static_cast<uint64_t>(trimmed_)});
+}
+
+size_t Keyspace::Count(const KeyRange& range) const {
+  if (range.is_single()) {
+    return keys_.Contains(range.key) ? 1 : 0;
+  }
+  const size_t end = range.is_unbounded() ? keys_.size() : keys_.Rank(range.end);
+  return end - std::min(end, keys_.Rank(range.key));
+}
+
+void Keyspace::Apply(const v1::TenantRevisionRecord& record, const Keyspace* twin) {
+  Place place = Place::After(revision_);
+  for (const v1::TenantRevisionRecord::Operation& operation : record.operations()) {
+    if (!operation.is_deletion()) {
+      Put(operation, place, twin);
+      ++place.index;
+      continue;
+    }
+    const KeyRange range{operation.key(), operation.range_end()};
+    for (size_t count = Count(range); count > 0; --count, ++place.index) {
+      Delete(KeyVersion(keys_.lower_bound(range.key)->value), place);
+    }
+  }
+  if (const LeaseId id = record.ended_lease(); id != 0) {
+    const Lease* lease = leases_.Find(id);
+    KVORUM_CHECK(lease != nullptr, "the unknown lease {} ends", id);
+    for (; !lease->keys.empty(); lease = leases_.Find(id), ++place.index) {
+      Delete(KeyVersion(lease->keys.front().value), place);
+    }
+    content_hash_ -= HashOfLease(id, lease->ttl_seconds);
+    leases_.Erase(id);
+  }
+  revision_ += place.index > 0 ? 1 : 0;
+  KVORUM_CHECK(place.index == record.change_count() && revision_ == record.revision(),
+               "a record of revision {} with {} changes gives revision {} with {}",
+               record.revision(), record.change_count(), revision_, place.index);
+}
+
+void Keyspace::Put(const v1::TenantRevisionRecord::Operation& put, Place place,
+                   const Keyspace* twin) {
+  const std::string_view key = put.key();
+  const KeyVersion* live = keys_.Find(key);
+  const KeyVersion::Fields fields{
+      .create_revision = live == nullptr ? place.revision : live->fields().create_revision,
+      .mod_revision = place.revision,
+      .version = live == nullptr ? 1 : live->fields().version + 1,
+      .lease = put.lease(),
+      .index = place.index};
+  const Change* same = twin == nullptr ? nullptr : twin->changes_.Find(place);
+  const bool is_shared = same != nullptr && same->after && same->after.fields() == fields &&
+                         same->after.key() == key && same->after.value() == put.value();
+  KeyVersion version = is_shared ? same->after : KeyVersion(key, put.value(), fields);
+  KeyVersion before = Store(version);
+  SetChange(place, {std::move(before), std::move(version)});
+}
+
+void Keyspace::Delete(const KeyVersion& version, Place place) {
+  Remove(version);
+  SetChange(place, {.before = version});
+}
+
+KeyVersion Keyspace::Store(const KeyVersion& version) {
+  KeyVersion before = keys_.Exchange(version.key(), version).value_or(KeyVersion());
+  if (before) {
+    Release(before);
+  }
+  bytes_ += version.charged_bytes();
+  content_hash_ += version.hash();
+  if (const LeaseId id = version.fields().lease; id != 0) {
+    Lease* lease = leases_.FindMutable(id);
+    KVORUM_CHECK(lease != nullptr, "a key has the unknown lease {}", id);
+    lease->keys.Insert(version.key(), version);
+  }
+  return before;
+}
+
+void Keyspace::Remove(const KeyVersion& version) {
+  keys_.Erase(version.key());
+  Release(version);
+}
+
+void Keyspace::Release(const KeyVersion& version) {
+  bytes_ -= version.charged_bytes();
+  content_hash_ -= version.hash();
+  if (const LeaseId id = version.fields().lease; id != 0) {
+    leases_.FindMutable(id)->keys.Erase(version.key());
+  }
+}
+
+void Keyspace::Grant(const v1::TenantLeaseRecord& record, Offset offset) {
+  KVORUM_CHECK(record.lease_id() != 0 && !leases_.Contains(record.lease_id()),
+               "offset {}: the lease {} cannot be granted", offset, record.lease_id());
+  leases_.Insert(record.lease_id(), {.ttl_seconds = record.ttl_seconds(), .granted_at = offset});
+  content_hash_ += HashOfLease(record.lease_id(), record.ttl_seconds());
+}
+
+void Keyspace::Load(const v1::TenantContentRecord& record, Offset offset) {
+  for (const v1::TenantLeaseRecord& lease : record.leases()) {
+    if (!leases_.Contains(lease.lease_id())) {
+      Grant(lease, offset);
+    }
+  }
+  for (const v1::TenantKey& key : record.keys()) {
+    Store(LoadVersion(key));
+  }
+  // A newer change, or the live key, has already created the change that a put completes here.
+  for (const v1::TenantContentRecord::Change& change : record.changes()) {
+    const Place place{change.revision(), change.index()};
+    const Change* put = changes_.Find(place);
+    KVORUM_CHECK((put == nullptr) == change.is_deletion(),
+                 "offset {}: the change {} of revision {} does not fit the later ones", offset,
+                 place.index, place.revision);
+    KeyVersion after = put == nullptr ? KeyVersion() : put->after;
+    SetChange(place, {LoadVersion(change.before()), std::move(after)});
+  }
+}
+
+KeyVersion Keyspace::LoadVersion(const v1::TenantKey& record) {
+  KeyVersion version(record);
+  if (record.in_history()) {
+    SetChange(version.place(), {.after = version});
+  }
+  return version;
+}
+
+void Keyspace::SetChange(Place place, Change change) {
+  CountChange(place, change, 1);
+  if (!change.after) {
+    deletions_.Insert({change.before.key(), place}, change.before);
+  }
+  if (const std::optional<Change> replaced = changes_.Exchange(place, std::move(change))) {
+    CountChange(place, *replaced, -1);
+  }
+}
+
+void Keyspace::DropOldestChange() {
+  const auto& [place, change] = changes_.front();
+  CountChange(place, change, -1);
+  if (!change.after) {
+    deletions_.Erase(std::pair(change.before.key(), place));
+  }
+  changes_.EraseFront();
+}
+
+void Keyspace::CountChange(Place place, const Change& change, int64_t sign) {
+  history_bytes_ += sign * (Change::kOverheadBytes + change.before.charged_bytes());
+  history_hash_ +=
+      static_cast<uint64_t>(sign) *
+      HashNumbers({static_cast<uint64_t>(place.revision), static_cast<uint64_t>(place.index),
+                   change.before.hash(), change.after.hash()});
+}
+
+void Keyspace::Advance(Revision revision, Revision compacted, Revision trimmed) {
+  KVORUM_CHECK(revision >= revision_ && compacted >= compacted_ && trimmed >= trimmed_ &&
+                   trimmed <= compacted && compacted <= revision,
+               "the revisions {}, {} and {} cannot follow {}, {} and {}", revision, compacted,
+               trimmed, revision_, compacted_, trimmed_);
+  revision_ = revision;
+  compacted_ = compacted;
+  trimmed_ = trimmed;
+  while (!changes_.empty() && changes_.front().key.revision < trimmed) {
+    DropOldestChange();
+  }
+}
+
+void Keyspace::Purge(int32_t count) {
+  for (; count > 0 && !changes_.empty(); --count) {
+    DropOldestChange();
+  }
+  for (; count > 0 && !keys_.empty(); --count) {
+    Remove(KeyVersion(keys_.front().value));
+  }
+  for (; count > 0 && !leases_.empty(); --count) {
+    content_hash_ -= HashOfLease(leases_.front().key, leases_.front().value.ttl_seconds);
+    leases_.EraseFront();
+  }
+}
+
+void Keyspace::DropHistory() {
+  changes_ = {};
+  deletions_ = {};
+  history_bytes_ = 0;
+  history_hash_ = 0;
+  compacted_ = revision_;
+  trimmed_ = revision_;
+}
+
+}  // namespace kvorum::tenants

@@ -1,0 +1,101 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+#include <utility>
+
+#include "kvorum/v1/record.pb.h"
+#include "server/base/ids.h"
+#include "server/base/persistent_map.h"
+#include "server/metadata/tenants/key_version.h"
+
+namespace kvorum::tenants {
+
+// A revision changes at most this many keys, and a lease holds no more, so that replaying one
+// record cannot stall a leader until it resigns.
+inline constexpr int32_t kMaxChangesPerRevision = 50'000;
+
+// One change of one key. `before` is none for a creation, and `after` for a deletion.
+struct Change {
+  // What a change costs beyond the version that it keeps.
+  static constexpr int64_t kOverheadBytes = 80;
+
+  KeyVersion before;
+  KeyVersion after;
+
+  std::string_view key() const { return after ? after.key() : before.key(); }
+};
+
+struct Lease {
+  int64_t ttl_seconds = 0;
+  Offset granted_at;  // at or after the offset of its record; not part of the state
+  PersistentMap<std::string_view, KeyVersion> keys;
+};
+
+// The keys, leases and history of one tenant. Copies take O(1) and share structure. A record that
+// cannot be applied ends the process, with a message that has no key and no value.
+class Keyspace {
+ public:
+  using Keys = PersistentMap<std::string_view, KeyVersion, /*IsRanked=*/true>;
+  using Changes = PersistentMap<Place, Change, /*IsRanked=*/true>;
+  using Deletions = PersistentMap<std::pair<std::string_view, Place>, KeyVersion>;
+  using Leases = PersistentMap<LeaseId, Lease>;
+
+  const Keys& keys() const { return keys_; }
+  const Leases& leases() const { return leases_; }
+  // Every change from the revision trimmed() on.
+  const Changes& changes() const { return changes_; }
+  // The versions that those changes have deleted, by key and by the place of the deletion.
+  const Deletions& deletions() const { return deletions_; }
+
+  Revision revision() const { return revision_; }
+  Revision compacted() const { return compacted_; }
+  Revision trimmed() const { return trimmed_; }
+  int64_t bytes() const { return bytes_; }
+  int64_t history_bytes() const { return history_bytes_; }
+  bool empty() const { return keys_.empty() && leases_.empty() && changes_.empty(); }
+  uint64_t Hash() const;
+
+  // Returns the number of live keys in `range`, in O(log n).
+  size_t Count(const KeyRange& range) const;
+
+  // If `twin` has the same change, its version is shared instead of allocated. It can be null.
+  void Apply(const v1::TenantRevisionRecord& record, const Keyspace* twin);
+  void Grant(const v1::TenantLeaseRecord& record, Offset offset);
+  void Load(const v1::TenantContentRecord& record, Offset offset);
+  // Raises the three revisions, and drops the changes below `trimmed`.
+  void Advance(Revision revision, Revision compacted, Revision trimmed);
+  // Removes up to `count` changes, keys and leases, in that order.
+  void Purge(int32_t count);
+  // Forgets all changes in O(1), and refuses reads of earlier revisions.
+  void DropHistory();
+
+ private:
+  void Put(const v1::TenantRevisionRecord::Operation& put, Place place, const Keyspace* twin);
+  void Delete(const KeyVersion& version, Place place);
+  // Makes `version` the live one, and returns the one that it replaces.
+  KeyVersion Store(const KeyVersion& version);
+  void Remove(const KeyVersion& version);
+  // Takes a version that is no longer live out of the sums and out of its lease.
+  void Release(const KeyVersion& version);
+  KeyVersion LoadVersion(const v1::TenantKey& record);
+  // Adds a change, or replaces the one at `place`.
+  void SetChange(Place place, Change change);
+  void DropOldestChange();
+  void CountChange(Place place, const Change& change, int64_t sign);
+
+  Keys keys_;
+  Leases leases_;
+  Changes changes_;
+  Deletions deletions_;
+  Revision revision_ = 1;
+  Revision compacted_ = -1;
+  Revision trimmed_ = -1;
+  int64_t bytes_ = 0;
+  int64_t history_bytes_ = 0;
+  uint64_t content_hash_ = 0;
+  uint64_t history_hash_ = 0;
+};
+
+}  // namespace kvorum::tenants

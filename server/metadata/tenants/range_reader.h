@@ -1,0 +1,51 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "server/metadata/tenants/keyspace.h"
+
+namespace kvorum::tenants {
+
+// Returns true if `keyspace` still has the changes that a read at `place` needs.
+inline bool CanReadAt(const Keyspace& keyspace, Place place) {
+  return place.revision >= keyspace.trimmed();
+}
+
+// Walks a range in key order, as it was at a place. It borrows the keyspace and the range.
+// REQUIRES: CanReadAt(keyspace, place).
+class RangeReader {
+ public:
+  // Starts after the key `after`, or at the range's first key if that is empty.
+  RangeReader(const Keyspace& keyspace, const KeyRange& range, Place place,
+              std::string_view after = {});
+
+  // Moves to the next key that is live or was deleted within the history. Returns false at the end.
+  bool Next();
+  std::string_view key() const { return key_; }
+  // Returns the version that the key had at the place, or null if it had none.
+  const KeyVersion* version() const { return version_; }
+  // Returns the place of the key's first change at or after the place, if it has one.
+  std::optional<Place> next_change() const { return next_change_; }
+  // Counts the keys and changes that were examined so far.
+  int64_t steps() const { return steps_; }
+  // Makes Next return false at that many steps, even in the middle of a key.
+  void set_max_steps(int64_t steps) { max_steps_ = steps; }
+
+ private:
+  const Keyspace& keyspace_;
+  const KeyRange range_;
+  const Place place_;
+  Keyspace::Keys::const_iterator live_;
+  Keyspace::Deletions::const_iterator deleted_;
+  std::string_view key_;
+  const KeyVersion* version_ = nullptr;
+  std::optional<Place> next_change_;
+  int64_t steps_ = 0;
+  int64_t max_steps_ = INT64_MAX;
+};
+
+}  // namespace kvorum::tenants

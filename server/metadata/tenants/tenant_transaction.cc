@@ -1,0 +1,223 @@
+// Decides one transaction of a tenant.
+
+#include <algorithm>
+#include <compare>
+#include <map>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "server/metadata/tenants/tenant_writes.h"
+
+namespace kvorum::tenants {
+namespace {
+
+using Comparison = v1::TenantTransaction::Comparison;
+
+bool HoldsFor(const Comparison& comparison, const KeyVersion::Fields& fields,
+              std::string_view value) {
+  std::strong_ordering order = std::strong_ordering::equal;
+  switch (comparison.field()) {
+    case Comparison::FIELD_VERSION:
+      order = fields.version <=> comparison.number();
+      break;
+    case Comparison::FIELD_CREATE_REVISION:
+      order = fields.create_revision <=> comparison.number();
+      break;
+    case Comparison::FIELD_MOD_REVISION:
+      order = fields.mod_revision <=> comparison.number();
+      break;
+    case Comparison::FIELD_LEASE:
+      order = fields.lease <=> comparison.number();
+      break;
+    case Comparison::FIELD_VALUE:
+      order = value.compare(comparison.value()) <=> 0;
+      break;
+    default:
+      break;
+  }
+  if (std::is_eq(order)) {
+    return comparison.if_equal();
+  }
+  return std::is_lt(order) ? comparison.if_less() : comparison.if_greater();
+}
+
+// Comparisons and checks see the tenant as it was before the transaction. Only deletions see the
+// effects of earlier operations.
+class TransactionPlanner {
+ public:
+  TransactionPlanner(const Tenant& tenant, bool may_grow)
+      : tenant_(tenant), keyspace_(tenant.keyspace), may_grow_(may_grow) {}
+
+  WriteDecision Decide(const v1::TenantTransaction& transaction) && {
+    v1::TenantError error = Run(transaction);
+    if (error == v1::TENANT_ERROR_NONE) {
+      error = CheckLimits();
+    }
+    if (error != v1::TENANT_ERROR_NONE) {
+      return {.error = error, .work = Work()};
+    }
+    decision_.work = Work();
+    decision_.outcome.set_revision(keyspace_.revision() + (change_count_ > 0 ? 1 : 0));
+    if (change_count_ > 0) {
+      v1::TenantRevisionRecord& record = *decision_.record.mutable_tenant_revision();
+      record.set_tenant_id(tenant_.id());
+      record.set_revision(decision_.outcome.revision());
+      record.set_change_count(static_cast<int32_t>(change_count_));
+    }
+    return std::move(decision_);
+  }
+
+ private:
+  // A generous bound on what an operation adds to a record beyond its keys and its value.
+  static constexpr size_t kOperationBytes = 48;
+
+  int64_t Work() const { return static_cast<int64_t>(compared_keys_ + change_count_); }
+
+  // NOLINTNEXTLINE(misc-no-recursion): protobuf limits the depth to 100.
+  v1::TenantError Run(const v1::TenantTransaction& transaction) {
+    const bool holds = std::ranges::all_of(transaction.comparisons(),
+                                           [this](const Comparison& one) { return Holds(one); });
+    if (compared_keys_ > kMaxComparedKeys) {
+      return v1::TENANT_ERROR_TOO_MANY_COMPARED_KEYS;
+    }
+    decision_.outcome.add_steps(holds ? 1 : 0);
+    for (const auto& operation : holds ? transaction.success() : transaction.failure()) {
+      v1::TenantError error = v1::TENANT_ERROR_NONE;
+      if (operation.has_put()) {
+        error = Put(operation.put());
+      } else if (operation.has_deletion()) {
+        error = Delete(operation.deletion());
+      } else if (operation.has_transaction()) {
+        error = Run(operation.transaction());
+      } else {
+        error = CheckRevision(keyspace_, operation.read_revision());
+      }
+      if (error != v1::TENANT_ERROR_NONE) {
+        return error;
+      }
+    }
+    return v1::TENANT_ERROR_NONE;
+  }
+
+  bool Holds(const Comparison& comparison) {
+    const KeyRange range{comparison.key(), comparison.range_end()};
+    bool is_empty = true;
+    for (auto at = keyspace_.keys().lower_bound(range.key);
+         at != keyspace_.keys().end() && range.Reaches(at->key); ++at) {
+      is_empty = false;
+      if (++compared_keys_ > kMaxComparedKeys ||
+          !HoldsFor(comparison, at->value.fields(), at->value.value())) {
+        return false;
+      }
+    }
+    return !is_empty ||
+           (comparison.field() != Comparison::FIELD_VALUE && HoldsFor(comparison, {}, {}));
+  }
+
+  v1::TenantError Put(const v1::TenantTransaction::Put& put) {
+    if (put.lease() != 0 && !keyspace_.leases().Contains(put.lease())) {
+      return v1::TENANT_ERROR_LEASE_NOT_FOUND;
+    }
+    const std::string_view key = put.key();
+    const KeyVersion* live = RemainingKeys().Find(key);
+    if ((put.keeps_value() || put.keeps_lease()) && live == nullptr) {
+      return v1::TENANT_ERROR_KEY_NOT_FOUND;
+    }
+    const std::string_view value = put.keeps_value() ? live->value() : put.value();
+    const LeaseId lease = put.keeps_lease() ? live->fields().lease : put.lease();
+    record_bytes_ += key.size() + value.size() + kOperationBytes;
+    if (record_bytes_ > kMaxRecordBytes) {
+      return v1::TENANT_ERROR_TOO_LARGE;
+    }
+    if (lease != 0 && (live == nullptr || live->fields().lease != lease)) {
+      ++attached_[lease];
+    }
+    growth_ += static_cast<int64_t>(key.size() + value.size()) + KeyVersion::kOverheadBytes -
+               (live == nullptr ? 0 : live->charged_bytes());
+    ++change_count_;
+    put_keys_.push_back(key);
+    auto& operation = *decision_.record.mutable_tenant_revision()->add_operations();
+    operation.mutable_key()->assign(key);
+    operation.mutable_value()->assign(value);
+    operation.set_lease(lease);
+    return v1::TENANT_ERROR_NONE;
+  }
+
+  v1::TenantError Delete(const v1::TenantTransaction::Deletion& deletion) {
+    const KeyRange range{deletion.key(), deletion.range_end()};
+    if (std::ranges::any_of(put_keys_, [&](std::string_view key) { return range.Contains(key); })) {
+      return v1::TENANT_ERROR_DUPLICATE_KEY;
+    }
+    const Keyspace::Keys& keys = RemainingKeys();
+    for (auto at = keys.lower_bound(range.key); at != keys.end() && range.Reaches(at->key); ++at) {
+      if (++change_count_ > kMaxChangesPerRevision) {
+        return v1::TENANT_ERROR_TOO_MANY_CHANGES;
+      }
+      growth_ -= at->value.charged_bytes();
+      last_deleted_.push_back(at->key);
+    }
+    decision_.outcome.add_steps(static_cast<int32_t>(last_deleted_.size()));
+    if (!last_deleted_.empty()) {
+      record_bytes_ += range.key.size() + range.end.size() + kOperationBytes;
+      auto& operation = *decision_.record.mutable_tenant_revision()->add_operations();
+      operation.set_key(deletion.key());
+      operation.set_range_end(deletion.range_end());
+      operation.set_is_deletion(true);
+    }
+    return v1::TENANT_ERROR_NONE;
+  }
+
+  // Returns the keys that earlier deletions have left. The last deletion never needs the copy.
+  const Keyspace::Keys& RemainingKeys() {
+    for (const std::string_view key : std::exchange(last_deleted_, {})) {
+      if (!remaining_.has_value()) {
+        remaining_ = keyspace_.keys();
+      }
+      remaining_->Erase(key);
+    }
+    return remaining_.has_value() ? *remaining_ : keyspace_.keys();
+  }
+
+  v1::TenantError CheckLimits() const {
+    if (record_bytes_ > kMaxRecordBytes) {
+      return v1::TENANT_ERROR_TOO_LARGE;
+    }
+    if (change_count_ > kMaxChangesPerRevision) {
+      return v1::TENANT_ERROR_TOO_MANY_CHANGES;
+    }
+    if ((!may_grow_ && !put_keys_.empty()) ||
+        (growth_ > 0 && keyspace_.bytes() + growth_ > tenant_.settings->max_bytes())) {
+      return v1::TENANT_ERROR_NO_SPACE;
+    }
+    for (const auto& [id, count] : attached_) {
+      if (keyspace_.leases().Find(id)->keys.size() + count > kMaxChangesPerRevision) {
+        return v1::TENANT_ERROR_LEASE_FULL;
+      }
+    }
+    return v1::TENANT_ERROR_NONE;
+  }
+
+  const Tenant& tenant_;
+  const Keyspace& keyspace_;
+  const bool may_grow_;
+  WriteDecision decision_;
+  size_t compared_keys_ = 0;
+  size_t change_count_ = 0;
+  size_t record_bytes_ = kOperationBytes;
+  int64_t growth_ = 0;
+  std::vector<std::string_view> put_keys_;
+  std::vector<std::string_view> last_deleted_;  // not yet erased from `remaining_`
+  std::optional<Keyspace::Keys> remaining_;
+  std::map<LeaseId, size_t> attached_;  // the number of keys that each lease gains
+};
+
+}  // namespace
+
+WriteDecision DecideTransaction(const Tenant& tenant, const v1::TenantTransaction& transaction,
+                                bool may_grow) {
+  return TransactionPlanner(tenant, may_grow).Decide(transaction);
+}
+
+}  // namespace kvorum::tenants

@@ -1,0 +1,110 @@
+// Turns the tenants into records: each tenant's settings, leases, keys and changes, in that order.
+
+#include <cstdint>
+#include <memory>
+
+#include "server/metadata/tenants/tenant.h"
+#include "server/metadata/tenants/tenants_image.h"
+
+namespace kvorum {
+
+struct TenantsCursor::State {
+  // A record ends with the item that reaches this size, so it fits into a snapshot's chunk.
+  static constexpr int64_t kRecordBytes = 64 << 10;
+  static constexpr int64_t kItemBytes = 32;
+
+  bool FillContent(v1::TenantContentRecord& record);
+  int64_t Write(const tenants::KeyVersion& version, v1::TenantKey& record) const;
+
+  decltype(TenantsImage::by_id)::const_iterator next_tenant;
+  decltype(TenantsImage::member_urls)::const_iterator next_member;
+  const tenants::Tenant* tenant = nullptr;
+  tenants::Keyspace::Leases::const_iterator next_lease = {};
+  tenants::Keyspace::Keys::const_iterator next_key = {};
+  tenants::Place changes_end = {};  // the changes from here on are written
+};
+
+int64_t TenantsCursor::State::Write(const tenants::KeyVersion& version,
+                                    v1::TenantKey& record) const {
+  version.ToRecord(record);
+  const tenants::Keyspace::Changes& changes = tenant->keyspace.changes();
+  record.set_in_history(!changes.empty() && version.place() >= changes.front().key);
+  return version.charged_bytes();
+}
+
+bool TenantsCursor::State::FillContent(v1::TenantContentRecord& record) {
+  const tenants::Keyspace& keyspace = tenant->keyspace;
+  record.Clear();
+  record.set_tenant_id(tenant->id());
+  int64_t bytes = 0;
+  for (; bytes < kRecordBytes && next_lease != keyspace.leases().end(); ++next_lease) {
+    v1::TenantLeaseRecord& lease = *record.add_leases();
+    lease.set_lease_id(next_lease->key);
+    lease.set_ttl_seconds(next_lease->value.ttl_seconds);
+    bytes += kItemBytes;
+  }
+  for (; bytes < kRecordBytes && next_key != keyspace.keys().end(); ++next_key) {
+    bytes += Write(next_key->value, *record.add_keys());
+  }
+  while (bytes < kRecordBytes) {
+    const auto* newest =
+        keyspace.changes().FindLast([this](tenants::Place place) { return place < changes_end; });
+    if (newest == nullptr) {
+      break;
+    }
+    changes_end = newest->key;
+    // The mark `in_history` of the version that it wrote is all that a creation needs.
+    if (const tenants::Change& change = newest->value; change.before) {
+      v1::TenantContentRecord::Change& out = *record.add_changes();
+      out.set_revision(changes_end.revision);
+      out.set_index(changes_end.index);
+      out.set_is_deletion(!change.after);
+      bytes += Write(change.before, *out.mutable_before());
+    }
+  }
+  return bytes > 0;
+}
+
+TenantsCursor::TenantsCursor(const TenantsImage& image)
+    : state_(new State{image.by_id.begin(), image.member_urls.begin()}) {}
+
+TenantsCursor::TenantsCursor(const TenantsCursor& other)
+    : state_(std::make_unique<State>(*other.state_)) {}
+
+TenantsCursor& TenantsCursor::operator=(const TenantsCursor& other) {
+  if (this != &other) {
+    *state_ = *other.state_;
+  }
+  return *this;
+}
+
+TenantsCursor::~TenantsCursor() = default;
+
+bool TenantsCursor::Next(v1::MetadataRecord& record) {
+  State& state = *state_;
+  if (state.tenant != nullptr) {
+    if (state.FillContent(*record.mutable_tenant_content())) {
+      return true;
+    }
+    record.Clear();
+    state.tenant = nullptr;
+  }
+  if (state.next_tenant != decltype(state.next_tenant)()) {
+    state.tenant = state.next_tenant->value.get();
+    ++state.next_tenant;
+    state.next_lease = state.tenant->keyspace.leases().begin();
+    state.next_key = state.tenant->keyspace.keys().begin();
+    state.changes_end = tenants::Place::After(state.tenant->keyspace.revision());
+    *record.mutable_tenant() = state.tenant->ToRecord();
+    return true;
+  }
+  if (state.next_member != decltype(state.next_member)()) {
+    record.mutable_etcd_member()->set_node_id(state.next_member->key);
+    record.mutable_etcd_member()->set_url(state.next_member->value);
+    ++state.next_member;
+    return true;
+  }
+  return false;
+}
+
+}  // namespace kvorum

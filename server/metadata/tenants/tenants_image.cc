@@ -1,0 +1,186 @@
+#include "server/metadata/tenants/tenants_image.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "server/base/check.h"
+#include "server/base/crc32c.h"
+#include "server/metadata/entity_hash.h"
+#include "server/metadata/tenants/tenant.h"
+#include "server/metadata/thing_change.h"
+
+namespace kvorum {
+
+using tenants::Tenant;
+
+const Tenant* TenantsImage::Find(TenantId id) const {
+  const auto* found = by_id.Find(id);
+  return found == nullptr ? nullptr : found->get();
+}
+
+const Tenant* TenantsImage::FindByName(std::string_view name) const {
+  const TenantId* id = by_name.Find(name);
+  return id == nullptr ? nullptr : Find(*id);
+}
+
+const Tenant* TenantsImage::FindByPrincipal(std::string_view principal) const {
+  const TenantId* id = by_principal.Find(principal);
+  return id == nullptr ? nullptr : Find(*id);
+}
+
+template <typename Change>
+void TenantsImage::ChangeTenant(TenantId id, Offset offset, const Change& change) {
+  std::shared_ptr<const Tenant>* slot = by_id.FindMutable(id);
+  KVORUM_CHECK(slot != nullptr, "offset {}: there is no tenant {:016x}", offset, id);
+  // The old copy is released first, so that nodes which no other image holds change in place.
+  const auto tenant = std::make_shared<Tenant>(**slot);
+  *slot = tenant;
+  state_hash -= tenant->Hash();
+  lease_count -= tenant->keyspace.leases().size();
+  change(*tenant);
+  state_hash += tenant->Hash();
+  lease_count += tenant->keyspace.leases().size();
+}
+
+TenantsImage TenantsImage::WithoutHistory() const {
+  TenantsImage copy = *this;
+  for (const auto& entry : by_id) {
+    copy.ChangeTenant(entry.key, Offset(0), [](Tenant& tenant) { tenant.keyspace.DropHistory(); });
+  }
+  return copy;
+}
+
+void TenantsImage::Index(const v1::TenantRecord& settings, bool is_added) {
+  if (settings.state() == v1::TENANT_STATE_DELETING) {
+    return;
+  }
+  const auto index = [&](PersistentMap<std::string, TenantId>& map, const std::string& key) {
+    const bool is_changed = is_added ? map.Insert(key, settings.id()) : map.Erase(key);
+    KVORUM_CHECK(is_changed, "two tenants have the name or principal {:?}", std::string_view(key));
+  };
+  index(by_name, settings.name());
+  for (const v1::TenantBinding& binding : settings.bindings()) {
+    index(by_principal, binding.principal());
+    if (binding.has_password()) {
+      password_count = is_added ? password_count + 1 : password_count - 1;
+    }
+  }
+}
+
+void TenantsImage::Replay(const v1::TenantRecord& record, Offset offset) {
+  if (!by_id.Contains(record.id())) {
+    by_id.Insert(record.id(), std::make_shared<const Tenant>());
+    state_hash += Find(record.id())->Hash();
+  }
+  auto settings = std::make_shared<v1::TenantRecord>(record);
+  settings->clear_revision();
+  settings->clear_compacted();
+  settings->clear_trimmed();
+  settings->clear_change();
+  ChangeTenant(record.id(), offset, [&](Tenant& tenant) {
+    if (tenant.settings != nullptr) {
+      Index(*tenant.settings, /*is_added=*/false);
+    }
+    Index(*settings, /*is_added=*/true);
+    settings_hash -= tenant.settings_hash;
+    tenant.settings_hash = EntityHash(v1::MetadataRecord::kTenant, *settings);
+    settings_hash += tenant.settings_hash;
+    tenant.settings = std::move(settings);
+    tenant.keyspace.Advance(record.revision(), record.compacted(), record.trimmed());
+  });
+}
+
+void TenantsImage::Replay(const v1::RemoveTenantRecord& record, Offset offset) {
+  const Tenant* tenant = Find(record.tenant_id());
+  KVORUM_CHECK(tenant != nullptr && tenant->keyspace.empty() &&
+                   tenant->settings->state() == v1::TENANT_STATE_DELETING,
+               "offset {}: the tenant {:016x} cannot be removed", offset, record.tenant_id());
+  state_hash -= tenant->Hash();
+  settings_hash -= tenant->settings_hash;
+  by_id.Erase(record.tenant_id());
+  // Nothing of level 11 remains without tenants, so that the level can be lowered.
+  while (by_id.empty() && !member_urls.empty()) {
+    SetMemberUrl(member_urls.front().key, "");
+  }
+}
+
+void TenantsImage::Replay(const v1::TenantRevisionRecord& record, Offset offset,
+                          const TenantsImage* twin) {
+  const Tenant* same = twin == nullptr ? nullptr : twin->Find(record.tenant_id());
+  applied_changes += record.change_count();
+  ChangeTenant(record.tenant_id(), offset, [&](Tenant& tenant) {
+    tenant.keyspace.Apply(record, same == nullptr ? nullptr : &same->keyspace);
+  });
+}
+
+void TenantsImage::Replay(const v1::TenantLeaseRecord& record, Offset offset) {
+  ChangeTenant(record.tenant_id(), offset,
+               [&](Tenant& tenant) { tenant.keyspace.Grant(record, offset); });
+}
+
+void TenantsImage::Replay(const v1::TenantCompactionRecord& record, Offset offset) {
+  ChangeTenant(record.tenant_id(), offset, [&](Tenant& tenant) {
+    tenants::Keyspace& keyspace = tenant.keyspace;
+    const size_t before = keyspace.changes().size();
+    keyspace.Advance(keyspace.revision(), record.compacted(), record.trimmed());
+    applied_changes += static_cast<int64_t>(before - keyspace.changes().size());
+  });
+}
+
+void TenantsImage::Replay(const v1::TenantContentRecord& record, Offset offset) {
+  applied_changes += record.keys_size() + record.leases_size();
+  ChangeTenant(record.tenant_id(), offset,
+               [&](Tenant& tenant) { tenant.keyspace.Load(record, offset); });
+}
+
+void TenantsImage::Replay(const v1::TenantPurgeRecord& record, Offset offset) {
+  applied_changes += record.count();
+  ChangeTenant(record.tenant_id(), offset,
+               [&](Tenant& tenant) { tenant.keyspace.Purge(record.count()); });
+}
+
+void TenantsImage::Replay(const v1::EtcdMemberRecord& record, Offset /*offset*/) {
+  SetMemberUrl(record.node_id(), record.url());
+}
+
+void TenantsImage::SetMemberUrl(int32_t node_id, const std::string& url) {
+  const auto seed = static_cast<uint64_t>(node_id);
+  if (const std::string* before = member_urls.Find(node_id)) {
+    state_hash -= Hash64(*before, seed);
+    member_urls.Erase(node_id);
+  }
+  if (!url.empty()) {
+    state_hash += Hash64(url, seed);
+    member_urls.Insert(node_id, url);
+  }
+}
+
+std::string TenantsImage::ToText() const {
+  std::string text;
+  for (const auto& [id, tenant] : by_id) {
+    const tenants::Keyspace& keyspace = tenant->keyspace;
+    text += fmt::format(
+        "  tenant {} id={:016x} state={} revision={} compacted={} keys={} leases={} changes={}\n",
+        tenant->settings->name(), id, v1::TenantState_Name(tenant->settings->state()),
+        keyspace.revision(), keyspace.compacted(), keyspace.keys().size(), keyspace.leases().size(),
+        keyspace.changes().size());
+  }
+  for (const auto& [node_id, url] : member_urls) {
+    text += fmt::format("  etcd member {} url={}\n", node_id, url);
+  }
+  return text;
+}
+
+v1::ThingChange ChangeOf(const v1::TenantRecord& record) {
+  v1::ThingChange change =
+      MakeChange(v1::THING_KIND_TENANT, v1::ThingChange::EFFECT_SET, record.name());
+  change.set_setting(record.change());
+  return change;
+}
+
+v1::ThingChange ChangeOf(const v1::RemoveTenantRecord& record) {
+  return MakeChange(v1::THING_KIND_TENANT, v1::ThingChange::EFFECT_REMOVED, record.name());
+}
+
+}  // namespace kvorum

@@ -1,0 +1,95 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "kvorum/v1/record.pb.h"
+#include "server/base/ids.h"
+#include "server/base/persistent_map.h"
+#include "server/metadata/domain.h"
+
+namespace kvorum {
+
+namespace tenants {
+struct Tenant;
+}  // namespace tenants
+
+using TenantId = uint64_t;
+
+// Yields the records that rebuild the tenants. It borrows the image.
+class TenantsCursor {
+ public:
+  explicit TenantsCursor(const struct TenantsImage& image);
+  TenantsCursor(const TenantsCursor& other);
+  TenantsCursor& operator=(const TenantsCursor& other);
+  ~TenantsCursor();
+
+  bool Next(v1::MetadataRecord& record);
+
+ private:
+  struct State;
+  std::unique_ptr<State> state_;
+};
+
+// The tenants, each of which is a private etcd. No stream carries their records.
+struct TenantsImage {
+  PersistentMap<TenantId, std::shared_ptr<const tenants::Tenant>> by_id;
+  // These two omit the tenants that are being deleted.
+  PersistentMap<std::string, TenantId> by_name;
+  PersistentMap<std::string, TenantId> by_principal;
+  PersistentMap<int32_t, std::string> member_urls;  // by node id
+  size_t lease_count = 0;
+  size_t password_count = 0;
+  uint64_t settings_hash = 0;   // changes with any tenant's settings or bindings
+  int64_t applied_changes = 0;  // counts the work of replays; not part of the state
+  uint64_t state_hash = 0;
+
+  // These return null if there is no such tenant.
+  const tenants::Tenant* Find(TenantId id) const;
+  const tenants::Tenant* FindByName(std::string_view name) const;
+  const tenants::Tenant* FindByPrincipal(std::string_view principal) const;
+
+  // Returns the same tenants without their changes, for a backup.
+  TenantsImage WithoutHistory() const;
+
+  void Replay(const v1::TenantRecord& record, Offset offset);
+  void Replay(const v1::RemoveTenantRecord& record, Offset offset);
+  // Versions that `twin` already holds are shared with it. It can be null.
+  void Replay(const v1::TenantRevisionRecord& record, Offset offset, const TenantsImage* twin);
+  void Replay(const v1::TenantLeaseRecord& record, Offset offset);
+  void Replay(const v1::TenantCompactionRecord& record, Offset offset);
+  void Replay(const v1::TenantContentRecord& record, Offset offset);
+  void Replay(const v1::TenantPurgeRecord& record, Offset offset);
+  void Replay(const v1::EtcdMemberRecord& record, Offset offset);
+
+  using Cursor = TenantsCursor;
+  Cursor Records() const { return Cursor(*this); }
+  std::string ToText() const;
+
+ private:
+  // Calls `change` with a mutable copy of the tenant, and keeps the sums up to date.
+  template <typename Change>
+  void ChangeTenant(TenantId id, Offset offset, const Change& change);
+  void Index(const v1::TenantRecord& settings, bool is_added);
+  void SetMemberUrl(int32_t node_id, const std::string& url);
+};
+
+// True for the records about a tenant's keys and leases, and about members. Histories, the audit
+// trail and conditional writes ignore them.
+template <typename Record>
+concept TenantData =
+    std::same_as<Record, v1::TenantRevisionRecord> || std::same_as<Record, v1::TenantLeaseRecord> ||
+    std::same_as<Record, v1::TenantCompactionRecord> ||
+    std::same_as<Record, v1::TenantContentRecord> || std::same_as<Record, v1::TenantPurgeRecord> ||
+    std::same_as<Record, v1::EtcdMemberRecord>;
+
+inline EntityId EntityOf(const v1::TenantRecord& record) { return record.id(); }
+inline EntityId EntityOf(const v1::RemoveTenantRecord& record) { return record.tenant_id(); }
+
+v1::ThingChange ChangeOf(const v1::TenantRecord& record);
+v1::ThingChange ChangeOf(const v1::RemoveTenantRecord& record);
+
+}  // namespace kvorum
