@@ -266,6 +266,29 @@ kvorumctl acl unblock User:broker-7
 # List the blocked principals
 kvorumctl acl blocked
 
+# Create a private etcd for a program that logs in with a password
+kvorumctl tenant create patroni --principal User:patroni --password-file secret
+# Create one for clients without credentials
+kvorumctl tenant create default --principal User:ANONYMOUS --max-bytes 1GiB
+# Raise a tenant's limits
+kvorumctl tenant alter patroni --max-bytes 512MiB --max-history-bytes 512MiB
+# List all tenants
+kvorumctl tenant list
+# Show a tenant's use and principals
+kvorumctl tenant describe patroni
+# Let the owner of a certificate read a tenant
+kvorumctl tenant bind patroni --principal User:monitor --read-only
+# Change a password
+kvorumctl tenant bind patroni --principal User:patroni --password-file new-secret
+# Revoke a principal's access
+kvorumctl tenant unbind patroni --principal User:monitor
+# Check whether the output of 'etcdctl snapshot save' fits a tenant
+kvorumctl tenant import patroni snapshot.db --dry-run
+# Restore one tenant from that file
+kvorumctl tenant import patroni snapshot.db --replace
+# Delete a tenant
+kvorumctl tenant delete patroni
+
 # Set a user's password from a file
 kvorumctl credential set alice --password-file alice.txt --mechanism SHA-512
 # List all users
@@ -330,7 +353,7 @@ const Manual& KvorumctlManual() {
                   {"topic", "partition", "broker", "node", "balance", "config", "quota", "policy",
                    "producer-id"}},
                  {"Key-value and coordination commands",
-                  {"entry", "lock", "elect", "session", "commit", "watch"}},
+                  {"entry", "lock", "elect", "session", "commit", "watch", "tenant"}},
                  {"Security commands", {"acl", "credential", "tls", "whoami"}},
                  {"Troubleshooting commands", {"history", "bundle", "bench"}}},
       .examples = kExamples,

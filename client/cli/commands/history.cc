@@ -158,6 +158,9 @@ std::string ThingText(const v1::ThingChange& change, int count) {
     case v1::THING_KIND_CREDENTIAL:
       return fmt::format("credential {} of {}",
                          EnumText(v1::ScramMechanism_Name(change.mechanism())), name);
+    case v1::THING_KIND_TENANT:
+      return fmt::format("tenant {}{}{}", name, change.setting().empty() ? "" : ": ",
+                         change.setting());
     case v1::THING_KIND_VOTERS:
       return "voters " + change.name();
     case v1::THING_KIND_LEADER:

@@ -12,6 +12,8 @@
 #include "client/cli/commands/quorum_report.h"
 #include "client/cli/generations.h"
 #include "client/cli/json.h"
+#include "client/cli/tenant/calls.h"
+#include "client/cli/tenant/text.h"
 #include "client/common/health/health.h"
 #include "client/common/text/value_parser.h"
 
@@ -86,6 +88,24 @@ std::string GenerationProblem(const QuorumReport& report, const v1::ResponseHead
              : "not of the leader's generation";
 }
 
+// Returns the leader's tenants. There are none if it is too old, or does not allow the call.
+v1::ListTenantsResponse TenantsOfLeader(const CommandContext& context, const QuorumReport& report) {
+  for (const ControllerReply& word : report.controllers()) {
+    if (word.answer.has_value() && &*word.answer == report.leader()) {
+      const Result<v1::ListTenantsResponse> answer = ListTenantsAt(context, word.endpoint);
+      return answer.ok() ? *answer : v1::ListTenantsResponse();
+    }
+  }
+  return {};
+}
+
+bool IsAuthorizationOn(const QuorumReport& report) {
+  return std::all_of(report.controllers().begin(), report.controllers().end(),
+                     [](const ControllerReply& word) {
+                       return !word.answer || word.answer->security().authorization() == "on";
+                     });
+}
+
 void PrintTable(const CommandContext& context, const QuorumReport& report) {
   Table table({"NODE", "ENDPOINT", "ROLE", ">EPOCH", ">LEADER", ">HIGH-WATERMARK", ">APPLIED",
                ">LOG-END", "SECURITY", "PROBLEM"});
@@ -114,6 +134,7 @@ void PrintTable(const CommandContext& context, const QuorumReport& report) {
         report.hidden_count());
   }
   PrintWarnings(context, report);
+  PrintTenantStatus(context.out, TenantsOfLeader(context, report), IsAuthorizationOn(report));
 }
 
 void PrintReportJson(const CommandContext& context, const QuorumReport& report) {
@@ -132,7 +153,8 @@ void PrintReportJson(const CommandContext& context, const QuorumReport& report) 
        {"verdict", Verdict(report)},
        {"failures_tolerated_now", is_known ? Json(health::SpareVoters(*leader)) : Json()},
        {"health_report", JsonOf(report.Assess())},
-       {"nodes", nodes}});
+       {"nodes", nodes},
+       {"tenants", JsonOf(TenantsOfLeader(context, report)).value("tenants", Json::array())}});
 }
 
 ExitCode Print(const CommandContext& context, const QuorumReport& report) {

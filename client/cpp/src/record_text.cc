@@ -191,7 +191,16 @@ std::string Fields(const v1::WriteReasonRecord& r) {
   add("reason", r.reason());
   add("principal", r.principal());
   add("address", r.address());
+  if (r.has_outcome()) {
+    text += fmt::format("{}outcome={{{}}}", text.empty() ? "" : " ", FieldsText(r.outcome()));
+  }
   return text;
+}
+
+// Shows only counts, because one record can have thousands of keys.
+std::string Fields(const v1::TenantContentRecord& r) {
+  return fmt::format("tenant_id={} leases={} keys={} changes={}", r.tenant_id(), r.leases_size(),
+                     r.keys_size(), r.changes_size());
 }
 
 std::string Fields(const v1::FeatureLevelRecord& r) {
@@ -246,6 +255,29 @@ void HideSecrets(v1::MetadataRecord& record) {
   }
   if (record.has_config()) {
     record.mutable_config()->clear_secret();
+  }
+  if (record.has_tenant()) {
+    record.mutable_tenant()->clear_secret();
+    for (v1::TenantBinding& binding : *record.mutable_tenant()->mutable_bindings()) {
+      if (binding.has_password()) {
+        binding.mutable_password()->Clear();
+      }
+    }
+  }
+  if (record.has_tenant_revision()) {
+    for (auto& operation : *record.mutable_tenant_revision()->mutable_operations()) {
+      operation.clear_value();
+    }
+  }
+  if (record.has_tenant_content()) {
+    for (v1::TenantKey& key : *record.mutable_tenant_content()->mutable_keys()) {
+      key.clear_value();
+    }
+    for (auto& change : *record.mutable_tenant_content()->mutable_changes()) {
+      if (change.has_before()) {
+        change.mutable_before()->clear_value();
+      }
+    }
   }
 }
 
@@ -365,6 +397,9 @@ std::string RecordText(const v1::MetadataRecord& record) {
       break;
     case v1::MetadataRecord::kWriteReason:
       fields = Fields(record.write_reason());
+      break;
+    case v1::MetadataRecord::kTenantContent:
+      fields = Fields(record.tenant_content());
       break;
     case v1::MetadataRecord::RECORD_NOT_SET:
       break;

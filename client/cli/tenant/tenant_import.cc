@@ -1,0 +1,307 @@
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "client/cli/json.h"
+#include "client/cli/tenant/calls.h"
+#include "client/cli/tenant/mapped_file.h"
+#include "client/cli/tenant/text.h"
+#include "client/common/etcd_snapshot/reader.h"
+#include "client/random_id.h"
+#include "client/record_text.h"
+
+namespace kvorum::client::cli {
+namespace {
+
+// The controllers' rules. They are checked here too, so that an import does not fail halfway.
+constexpr size_t kTenantKeyOverheadBytes = 128;
+constexpr size_t kMaxTenantKeyBytes = 3 << 20;  // with its value
+constexpr int64_t kMaxKeysOfTenantLease = 50'000;
+constexpr int64_t kMinTenantTtlSeconds = 2;
+constexpr int64_t kMaxTenantTtlSeconds = 9'000'000'000;
+
+constexpr size_t kTenantStepBytes = 1 << 20;
+
+struct TenantImportArgs {
+  std::string name;
+  std::string path;
+  bool replaces = false;
+  bool is_sure = false;
+};
+
+size_t TenantBytesOf(const etcd_snapshot::Key& key) {
+  return key.key.size() + key.value.size() + kTenantKeyOverheadBytes;
+}
+
+// Moves the contents of one file into one tenant.
+class TenantImporter {
+ public:
+  TenantImporter(const CommandContext& context, const TenantImportArgs& args,
+                 etcd_snapshot::Snapshot snapshot)
+      : context_(context), args_(args), snapshot_(std::move(snapshot)) {
+    for (const etcd_snapshot::Lease& lease : snapshot_.leases) {
+      keys_by_lease_[lease.id] = 0;
+    }
+    for (etcd_snapshot::Key& key : snapshot_.keys) {
+      total_bytes_ += static_cast<int64_t>(TenantBytesOf(key));
+      if (const auto lease = keys_by_lease_.find(key.lease); lease != keys_by_lease_.end()) {
+        ++lease->second;
+      } else if (std::exchange(key.lease, 0) != 0) {
+        ++orphan_count_;
+      }
+    }
+    FillRandomly(&import_id_, sizeof import_id_);
+    import_id_ |= 1;
+  }
+
+  ExitCode Run() {
+    const Result<v1::TenantInfo> tenant = FindTenant(context_, args_.name);
+    if (!tenant.ok()) {
+      return context_.Fail(tenant.error());
+    }
+    if (const std::string obstacle = FindObstacle(*tenant); !obstacle.empty()) {
+      return context_.Refuse(obstacle, ExitCode::kConflict);
+    }
+    PrintNotes();
+    if (args_.replaces && tenant->key_count() > 0 && !context_.dry_run &&
+        !context_.Confirm(fmt::format("this permanently deletes the {} keys of tenant {}",
+                                      tenant->key_count(), args_.name),
+                          args_.is_sure)) {
+      return ExitCode::kFailed;
+    }
+    request_.mutable_begin()->set_revision(snapshot_.revision);
+    request_.mutable_begin()->set_replace(args_.replaces);
+    if (!Send()) {
+      return context_.Fail(error_);
+    }
+    if (!context_.dry_run && !(WaitUntilCleared() && SendContent() && SendFinish())) {
+      const ExitCode code = context_.Fail(error_);
+      context_.err << Format(
+          "The import is incomplete, and tenant {} does not serve until one succeeds. Run the "
+          "command again.\n",
+          args_.name);
+      return code;
+    }
+    PrintResult();
+    return ExitCode::kOk;
+  }
+
+ private:
+  int64_t key_count() const { return static_cast<int64_t>(snapshot_.keys.size()); }
+  int64_t lease_count() const { return static_cast<int64_t>(snapshot_.leases.size()); }
+
+  // Returns the reason why the file does not fit the tenant, or an empty string.
+  std::string FindObstacle(const v1::TenantInfo& tenant) const {
+    if (!args_.replaces && tenant.state() == v1::TENANT_STATE_SERVING &&
+        tenant.key_count() + tenant.lease_count() > 0) {
+      return fmt::format("tenant {} has {} keys and {} leases. Add --replace to delete them",
+                         args_.name, tenant.key_count(), tenant.lease_count());
+    }
+    if (total_bytes_ > tenant.limits().max_bytes()) {
+      return fmt::format(
+          "the keys need {}, but the limit is {}. Raise it with `kvorumctl tenant alter {} "
+          "--max-bytes SIZE`",
+          TenantSizeText(total_bytes_), TenantSizeText(tenant.limits().max_bytes()), args_.name);
+    }
+    if (lease_count() > tenant.limits().max_leases()) {
+      return fmt::format(
+          "the file has {} leases, but the limit is {}. Raise it with `kvorumctl tenant alter {} "
+          "--max-leases COUNT`",
+          lease_count(), tenant.limits().max_leases(), args_.name);
+    }
+    for (const auto& [id, count] : keys_by_lease_) {
+      if (count > kMaxKeysOfTenantLease) {
+        return fmt::format("lease {:016x} has {} keys, but at most {} are supported", id, count,
+                           kMaxKeysOfTenantLease);
+      }
+    }
+    for (const etcd_snapshot::Key& key : snapshot_.keys) {
+      if (key.key.size() + key.value.size() > kMaxTenantKeyBytes) {
+        return fmt::format("the key {} has {} bytes with its value, but at most {} are supported",
+                           ValueText(key.key), key.key.size() + key.value.size(),
+                           kMaxTenantKeyBytes);
+      }
+    }
+    return "";
+  }
+
+  void PrintNotes() const {
+    if (!snapshot_.has_hash) {
+      context_.err << "note: a member's database has no hash, and lacks the latest writes unless "
+                      "that member was up to date and shut down gracefully\n";
+    }
+    if (orphan_count_ > 0) {
+      context_.err << Format(
+          "note: {} keys name a lease that no longer exists. They are imported without a lease\n",
+          orphan_count_);
+    }
+    if (!snapshot_.users.empty()) {
+      context_.err << Format(
+          "note: etcd's users and passwords cannot be imported: {}. Add each with `kvorumctl "
+          "tenant bind {} --principal User:NAME --password-file FILE`\n",
+          fmt::format("{}", fmt::join(snapshot_.users, ", ")), args_.name);
+    }
+  }
+
+  // Sends the step in `request_`. This and the following functions set `error_` if they fail.
+  bool Send() {
+    request_.set_name(args_.name);
+    request_.set_import_id(import_id_);
+    const auto answer = SendTenantWrite(context_, std::exchange(request_, {}));
+    if (answer.ok()) {
+      revision_ = answer->revision();
+    } else {
+      error_ = answer.error();
+    }
+    return answer.ok();
+  }
+
+  // Waits while the leader removes the old content. Only a lack of progress counts as a timeout.
+  bool WaitUntilCleared() {
+    using std::chrono::steady_clock;
+    auto deadline = steady_clock::now() + context_.timeout;
+    for (int64_t remaining = -1; steady_clock::now() < deadline;) {
+      const Result<v1::TenantInfo> tenant = FindTenant(context_, args_.name);
+      if (!tenant.ok()) {
+        error_ = tenant.error();
+        return false;
+      }
+      if (tenant->state() != v1::TENANT_STATE_CLEARING) {
+        return true;
+      }
+      const int64_t now_remaining =
+          tenant->bytes() + tenant->history_bytes() + tenant->lease_count();
+      if (std::exchange(remaining, now_remaining) != now_remaining) {
+        deadline = steady_clock::now() + context_.timeout;
+      }
+      context_.endpoints->Pause(steady_clock::now() + std::chrono::milliseconds(50));
+    }
+    error_ = LocalError(grpc::StatusCode::DEADLINE_EXCEEDED, "the old keys are not being removed");
+    return false;
+  }
+
+  // Sends the pending items if another one of `bytes` does not fit into their step. Every item
+  // counts with a key's overhead, so a step has fewer than 10,000.
+  bool Reserve(size_t bytes) {
+    if (step_bytes_ > 0 && step_bytes_ + bytes > kTenantStepBytes && !Flush()) {
+      return false;
+    }
+    step_bytes_ += bytes;
+    return true;
+  }
+
+  bool Flush() { return std::exchange(step_bytes_, 0) == 0 || Send(); }
+
+  bool SendContent() {
+    for (const etcd_snapshot::Lease& lease : snapshot_.leases) {
+      if (!Reserve(kTenantKeyOverheadBytes)) {
+        return false;
+      }
+      v1::TenantLeaseRecord& record = *request_.mutable_content()->add_leases();
+      record.set_lease_id(lease.id);
+      record.set_ttl_seconds(
+          std::clamp(lease.ttl_seconds, kMinTenantTtlSeconds, kMaxTenantTtlSeconds));
+    }
+    constexpr auto kImportReportInterval = std::chrono::seconds(2);
+    auto next_report = std::chrono::steady_clock::now() + kImportReportInterval;
+    int64_t sent = 0;
+    for (const etcd_snapshot::Key& key : snapshot_.keys) {
+      if (!Reserve(TenantBytesOf(key))) {
+        return false;
+      }
+      if (const auto now = std::chrono::steady_clock::now(); now >= next_report) {
+        context_.err << Format("sent {} of {} keys\n", sent, key_count());
+        next_report = now + kImportReportInterval;
+      }
+      v1::TenantKey& record = *request_.mutable_content()->add_keys();
+      record.set_key(std::string(key.key));
+      record.set_value(std::string(key.value));
+      record.set_create_revision(key.create_revision);
+      record.set_mod_revision(key.mod_revision);
+      record.set_version(key.version);
+      record.set_lease(key.lease);
+      ++sent;
+    }
+    return Flush();
+  }
+
+  bool SendFinish() {
+    request_.mutable_finish()->set_key_count(key_count());
+    request_.mutable_finish()->set_lease_count(lease_count());
+    return Send();
+  }
+
+  void PrintResult() const {
+    if (context_.json()) {
+      // Revisions are strings, as in the JSON of all messages.
+      context_.out << JsonLine(
+          {{"tenant", args_.name},
+           {"file_revision", std::to_string(snapshot_.revision)},
+           {"revision", context_.dry_run ? Json() : Json(CountText(revision_))},
+           {"key_count", key_count()},
+           {"lease_count", lease_count()},
+           {"bytes", total_bytes_},
+           {"detached_key_count", orphan_count_},
+           {"users", snapshot_.users}});
+      return;
+    }
+    context_.out << Format("{} {} keys ({}) and {} leases of revision {} into tenant {}\n",
+                           context_.dry_run ? "would import" : "imported", key_count(),
+                           TenantSizeText(total_bytes_), lease_count(), snapshot_.revision,
+                           args_.name);
+    if (!context_.dry_run) {
+      context_.out << Format("The tenant continues at revision {}.\n", revision_);
+    }
+  }
+
+  const CommandContext& context_;
+  const TenantImportArgs& args_;
+  etcd_snapshot::Snapshot snapshot_;
+  std::map<int64_t, int64_t> keys_by_lease_;
+  int64_t total_bytes_ = 0;
+  int64_t orphan_count_ = 0;
+  uint64_t import_id_ = 0;
+  v1::ImportTenantRequest request_;
+  size_t step_bytes_ = 0;
+  int64_t revision_ = 0;
+  CallError error_;
+};
+
+ExitCode RunTenantImport(const CommandContext& context, const TenantImportArgs& args) {
+  const Reading<std::unique_ptr<MappedFile>> file = MappedFile::Open(args.path);
+  if (!file.value) {
+    return context.Refuse(file.why);
+  }
+  absl::StatusOr<etcd_snapshot::Snapshot> snapshot = etcd_snapshot::Read((*file.value)->bytes());
+  if (!snapshot.ok()) {
+    return context.Refuse(args.path + " " + std::string(snapshot.status().message()));
+  }
+  return TenantImporter(context, args, *std::move(snapshot)).Run();
+}
+
+}  // namespace
+
+void AddTenantImportCommand(CLI::App& app, CommandContext& context) {
+  const auto args = std::make_shared<TenantImportArgs>();
+  CLI::App& command =
+      *AddVerb(*app.get_subcommand("tenant"), context, "import",
+               "Load the keys and leases of an etcd snapshot into a tenant", RunTenantImport, args);
+  command.add_option("NAME", args->name, "Specify the tenant, which must exist")->required();
+  command
+      .add_option("FILE", args->path,
+                  "Read this output of 'etcdctl snapshot save', or a stopped member's "
+                  "member/snap/db")
+      ->required();
+  command.add_flag("--replace", args->replaces, "Delete the tenant's keys and leases first");
+  command.add_flag("--yes", args->is_sure, "Skip the confirmation of --replace");
+  AddDryRunFlag(command, context);
+}
+
+}  // namespace kvorum::client::cli

@@ -1,0 +1,122 @@
+#include "client/cli/tenant/text.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "absl/strings/ascii.h"
+#include "client/cli/output.h"
+#include "client/record_text.h"
+
+namespace kvorum::client::cli {
+namespace {
+
+// The alert KvorumTenantFilling uses the same threshold.
+constexpr int64_t kNearlyFullTenantPercent = 80;
+
+int64_t TenantUsePercent(const v1::TenantInfo& tenant) {
+  return 100 * tenant.bytes() / std::max<int64_t>(tenant.limits().max_bytes(), 1);
+}
+
+std::string TenantStateText(const v1::TenantInfo& tenant) {
+  const std::string name = v1::TenantState_Name(tenant.state());
+  return name.empty() ? "unknown" : absl::AsciiStrToLower(name.substr(name.rfind('_') + 1));
+}
+
+// Names the first principal, because a tenant can have a hundred.
+std::string TenantPrincipalsText(const v1::TenantInfo& tenant) {
+  const int count = tenant.bindings_size();
+  if (count == 0) {
+    return "-";
+  }
+  return tenant.bindings(0).principal() +
+         (count == 1 ? "" : fmt::format(" and {} more", count - 1));
+}
+
+}  // namespace
+
+std::string TenantSizeText(int64_t bytes) {
+  constexpr std::array kUnits = {"B", "KiB", "MiB", "GiB", "TiB"};
+  auto amount = static_cast<double>(bytes);
+  size_t unit = 0;
+  for (; amount >= 1024 && unit + 1 < kUnits.size(); ++unit) {
+    amount /= 1024;
+  }
+  return fmt::format("{:.{}f} {}", amount, unit == 0 ? 0 : 1, kUnits[unit]);
+}
+
+std::string TenantCostText(const v1::TenantLimits& limits) {
+  // The chart's memory request uses the same factors.
+  const int64_t memory = limits.max_bytes() / 2 * 5 + limits.max_history_bytes() / 4 * 5;
+  return fmt::format(
+      "At its limits, this tenant needs about {} of memory and {} of disk on each controller.",
+      TenantSizeText(memory),
+      TenantSizeText(8 * (limits.max_bytes() + limits.max_history_bytes())));
+}
+
+void PrintTenantTable(std::ostream& out, const v1::ListTenantsResponse& list) {
+  Table table({"TENANT", "STATE", ">REVISION", ">KEYS", ">SIZE", ">LIMIT", ">USED", ">HISTORY",
+               ">LEASES", "PRINCIPALS"});
+  for (const v1::TenantInfo& tenant : list.tenants()) {
+    table.Add({tenant.name(), TenantStateText(tenant), CountText(tenant.revision()),
+               CountText(tenant.key_count()), TenantSizeText(tenant.bytes()),
+               TenantSizeText(tenant.limits().max_bytes()),
+               fmt::format("{}%", TenantUsePercent(tenant)), TenantSizeText(tenant.history_bytes()),
+               CountText(tenant.lease_count()), TenantPrincipalsText(tenant)});
+  }
+  table.Print(out);
+}
+
+void PrintTenantDetails(std::ostream& out, const v1::TenantInfo& tenant) {
+  const v1::TenantLimits& limits = tenant.limits();
+  const auto line = [&out](std::string_view label, const std::string& value) {
+    out << fmt::format("{:<11}{}\n", label, PlainText(value));
+  };
+  const auto use = [](int64_t bytes, int64_t limit) {
+    return TenantSizeText(bytes) + " of " + TenantSizeText(limit);
+  };
+  line("name:", tenant.name());
+  line("id:", tenant.id());
+  line("state:", TenantStateText(tenant));
+  line("revision:", CountText(tenant.revision()));
+  line("compacted:", CountText(tenant.compacted_revision()));
+  line("keys:", CountText(tenant.key_count()));
+  line("size:", use(tenant.bytes(), limits.max_bytes()));
+  line("history:", use(tenant.history_bytes(), limits.max_history_bytes()));
+  line("leases:", fmt::format("{} of {}", tenant.lease_count(), limits.max_leases()));
+  Table table({"PRINCIPAL", "ACCESS", "PASSWORD"});
+  for (const v1::TenantInfo::Binding& binding : tenant.bindings()) {
+    table.Add({binding.principal(), binding.read_only() ? "read" : "read, write",
+               binding.has_password() ? "yes" : "no"});
+  }
+  out << "\n";
+  table.Print(out);
+}
+
+void PrintTenantStatus(std::ostream& out, const v1::ListTenantsResponse& list,
+                       bool has_authorization) {
+  if (list.tenants().empty()) {
+    return;
+  }
+  out << "\n";
+  PrintTenantTable(out, list);
+  bool has_password = false;
+  for (const v1::TenantInfo& tenant : list.tenants()) {
+    for (const v1::TenantInfo::Binding& binding : tenant.bindings()) {
+      has_password = has_password || binding.has_password();
+    }
+    if (TenantUsePercent(tenant) >= kNearlyFullTenantPercent) {
+      out << Format(
+          "WARNING: tenant {0} is {1}% full. Delete keys, or run `kvorumctl tenant alter {0} "
+          "--max-bytes SIZE`\n",
+          tenant.name(), TenantUsePercent(tenant));
+    }
+  }
+  if (has_password && !has_authorization) {
+    out << "WARNING: a tenant has a password, but authorization is not on, so any client of the "
+           "native port can back up and rebind every tenant. Set authorization = \"on\"\n";
+  }
+}
+
+}  // namespace kvorum::client::cli

@@ -1,0 +1,24 @@
+#pragma once
+
+#include <cstdint>
+#include <ostream>
+#include <string>
+
+#include "kvorum/v1/tenant.pb.h"
+
+namespace kvorum::client::cli {
+
+// Returns a size such as "512 B" or "1.5 GiB".
+std::string TenantSizeText(int64_t bytes);
+
+// Returns the memory and the disk that each controller needs for a full tenant.
+std::string TenantCostText(const v1::TenantLimits& limits);
+
+void PrintTenantTable(std::ostream& out, const v1::ListTenantsResponse& list);
+void PrintTenantDetails(std::ostream& out, const v1::TenantInfo& tenant);
+
+// Prints the part of `kvorumctl status` about tenants, which is empty if there are none.
+void PrintTenantStatus(std::ostream& out, const v1::ListTenantsResponse& list,
+                       bool has_authorization);
+
+}  // namespace kvorum::client::cli
