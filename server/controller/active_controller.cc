@@ -7,6 +7,7 @@
 
 #include "server/base/errors.h"
 #include "server/controller/balance_driver.h"
+#include "server/controller/tenants/tenant_duty.h"
 #include "server/metadata/commands.h"
 #include "server/metadata/features/features_commands.h"
 #include "server/metadata/image_writer.h"
@@ -49,7 +50,8 @@ ActiveController::ActiveController(const ControllerConfig& config, uint64_t gene
                          &ElectUncleanly),
       balance_(
           std::make_unique<BalanceDriver>(plan_, [this](Now now) { return MakeContext(now); })),
-      duties_{&sessions_, &expiring_, &shards_, balance_.get()} {}
+      tenants_(std::make_unique<TenantDuty>(config_, generation, plan_, replies_)),
+      duties_{&sessions_, &expiring_, &shards_, balance_.get(), tenants_.get()} {}
 
 ActiveController::~ActiveController() = default;
 

@@ -33,6 +33,7 @@
 namespace kvorum::controller {
 
 class BalanceDriver;
+class TenantDuty;
 
 // Does the leader's work: executes commands against the plan, appends their records, replies once
 // they are committed, and supervises the brokers. It exists on every node but acts only between
@@ -139,6 +140,7 @@ class ActiveController {
   const ImagePtr& latest() const { return plan_.latest(); }  // null on standbys
   BalanceDriver& balance() { return *balance_; }
   const BalanceDriver& balance() const { return *balance_; }
+  TenantDuty& tenants() { return *tenants_; }
   size_t pending_replies() const { return replies_.size(); }
   // These counters cover all activations since the process started.
   int64_t expired_sessions() const { return brokers_.expired_sessions(); }
@@ -236,6 +238,7 @@ class ActiveController {
   PartitionSweep balancing_;
   PartitionSweep unclean_elections_;
   const std::unique_ptr<BalanceDriver> balance_;
+  const std::unique_ptr<TenantDuty> tenants_;
   const std::vector<LeaderDuty*> duties_;  // members, in the order in which they are called
   int64_t other_unclean_elections_ = 0;    // in latest(), but from before this activation
   int64_t past_unclean_elections_ = 0;     // from earlier activations

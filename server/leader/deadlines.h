@@ -28,6 +28,11 @@ class Deadlines {
 
   bool Contains(const Id& id) const { return by_id_.contains(id); }
 
+  std::optional<TimePoint> Find(const Id& id) const {
+    const auto found = by_id_.find(id);
+    return found == by_id_.end() ? std::nullopt : std::optional(found->second);
+  }
+
   TimePoint Next() const { return by_time_.empty() ? kNever : by_time_.begin()->first; }
 
   // Returns the id with the earliest deadline if it is due. Does not remove it.

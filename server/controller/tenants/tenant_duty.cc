@@ -1,0 +1,124 @@
+#include "server/controller/tenants/tenant_duty.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/base/mutants.h"
+#include "server/metadata/tenants/tenant_writes.h"
+
+namespace kvorum::controller {
+
+TenantDuty::TenantDuty(const ControllerConfig& config, uint64_t generation, Plan& plan,
+                       DeferredReplies& replies)
+    : config_(config),
+      generation_(generation),
+      plan_(plan),
+      replies_(replies),
+      leases_(plan, generation),
+      upkeep_(plan, generation, config.tenant_slice) {}
+
+void TenantDuty::Start(TimePoint now) {
+  for (const auto& [id, tenant] : plan_.latest()->tenants().by_id) {
+    leases_.Restart(id);
+    upkeep_.Note(now, id);
+  }
+}
+
+void TenantDuty::Stop() {
+  leases_.Clear();
+  upkeep_.Clear();
+  last_batches_.clear();
+}
+
+void TenantDuty::HandleWrites(Now now, const v1::ForwardWritesRequest& request,
+                              Done<v1::ForwardWritesResponse> done) {
+  const DeferredReplies::Arrival arrival =
+      replies_.Arrive(now.now + config_.default_command_timeout);
+  v1::ForwardWritesResponse response;
+  int64_t& last = last_batches_[request.process()];
+  bool is_new = request.batch() > last;
+  KVORUM_MUTANT(ForwardedBatchTwice, is_new = true);
+  if (is_new) {
+    last = request.batch();
+    ExecuteBatch(now, request, response);
+  }
+  response.set_end_offset(plan_.latest()->provenance().end_offset.value());
+  KVORUM_MUTANT(TenantReplyAtOnce, return done(std::move(response)));
+  KVORUM_MUTANT(TenantReplyUnconfirmed, return replies_.SendCommitted<v1::ForwardWritesResponse>(
+                                            std::move(response), arrival.deadline, done));
+  replies_.Send<v1::ForwardWritesResponse>(std::move(response), arrival, std::move(done));
+}
+
+void TenantDuty::ExecuteBatch(Now now, const v1::ForwardWritesRequest& request,
+                              v1::ForwardWritesResponse& response) {
+  const bool may_grow = plan_.log().CheckGrowth().ok();
+  // The member sends the writes again that get no outcome.
+  int64_t work = 0;
+  for (int i = 0; i < request.writes_size() && work < tenants::kMaxChangesPerRevision; ++i) {
+    const v1::TenantWrite& write = request.writes(i);
+    tenants::WriteDecision decision =
+        tenants::DecideWrite(*plan_.latest(), generation_, may_grow, write);
+    work += decision.work;
+    decision.outcome.set_process(request.process());
+    decision.outcome.set_batch(request.batch());
+    decision.outcome.set_index(i);
+    if (!decision.has_record()) {
+      v1::TenantWriteResult& result = *response.add_results();
+      result.set_error(decision.error);
+      *result.mutable_outcome() = std::move(decision.outcome);
+      continue;
+    }
+    if (write.has_grant()) {
+      leases_.Extend(now.now, write.tenant_id(), write.grant().lease_id(),
+                     decision.record.tenant_lease().ttl_seconds());
+    } else if (write.has_revoke_lease()) {
+      leases_.Forget(write.tenant_id(), write.revoke_lease());
+    }
+    std::vector<v1::MetadataRecord> records(2);
+    records[0] = std::move(decision.record);
+    *records[1].mutable_write_reason()->mutable_outcome() = std::move(decision.outcome);
+    plan_.AppendBatch(now, std::move(records));
+    upkeep_.Note(now.now + TenantUpkeep::kVisitInterval, write.tenant_id());
+  }
+}
+
+void TenantDuty::HandleLeases(Now now, const v1::ReadBarrierRequest& request,
+                              v1::ReadBarrierResponse response,
+                              Done<v1::ReadBarrierResponse> done) {
+  bool is_committed = true;
+  for (const v1::LeaseQuery& query : request.leases()) {
+    *response.add_leases() = leases_.Answer(now.now, query, is_committed);
+  }
+  if (is_committed) {
+    done(std::move(response));
+    return;
+  }
+  response.set_read_offset(plan_.latest()->provenance().end_offset.value());
+  replies_.SendCommitted<v1::ReadBarrierResponse>(
+      std::move(response), now.now + config_.default_command_timeout, std::move(done));
+}
+
+void TenantDuty::BeforeAppend(Now now, const CommandRequest& /*command*/,
+                              const std::vector<v1::MetadataRecord>& records) {
+  if (records.empty() || !records.front().has_tenant()) {
+    return;
+  }
+  const v1::TenantRecord& record = records.front().tenant();
+  const tenants::Tenant* before = plan_.latest()->tenants().Find(record.id());
+  if (before != nullptr && before->settings->state() == v1::TENANT_STATE_IMPORTING) {
+    leases_.Restart(record.id());
+  }
+  upkeep_.Note(now.now, record.id());
+}
+
+void TenantDuty::HandleTimer(Now now) {
+  upkeep_.HandleTimer(now);
+  leases_.HandleTimer(
+      now, [&](TenantId id) { upkeep_.Note(now.now + TenantUpkeep::kVisitInterval, id); });
+}
+
+TimePoint TenantDuty::NextDeadline() const {
+  return std::min(upkeep_.NextDeadline(), leases_.NextDeadline());
+}
+
+}  // namespace kvorum::controller

@@ -1,0 +1,57 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "kvorum/v1/raft.pb.h"
+#include "server/controller/deferred_replies.h"
+#include "server/controller/tenants/tenant_leases.h"
+#include "server/controller/tenants/tenant_upkeep.h"
+#include "server/leader/leader_duty.h"
+#include "server/leader/plan.h"
+
+namespace kvorum::controller {
+
+// The leader's side of the etcd listener: executes the writes that members forward, renews and ends
+// leases, and keeps the tenants' histories within their limits. Owned by ActiveController; loop
+// thread only.
+class TenantDuty final : public LeaderDuty {
+ public:
+  template <typename T>
+  using Done = std::function<void(absl::StatusOr<T>)>;
+
+  TenantDuty(const ControllerConfig& config, uint64_t generation, Plan& plan,
+             DeferredReplies& replies);
+
+  // Executes the batch in one step, unless its sender's process has had a later or equal one.
+  // REQUIRES: this node is the active controller of the batch's epoch.
+  void HandleWrites(Now now, const v1::ForwardWritesRequest& request,
+                    Done<v1::ForwardWritesResponse> done);
+  // Adds the answers to `response`. REQUIRES: the leadership was confirmed after `request` arrived.
+  void HandleLeases(Now now, const v1::ReadBarrierRequest& request,
+                    v1::ReadBarrierResponse response, Done<v1::ReadBarrierResponse> done);
+
+  void Start(TimePoint now) override;
+  void Stop() override;
+  void BeforeAppend(Now now, const CommandRequest& command,
+                    const std::vector<v1::MetadataRecord>& records) override;
+  void HandleTimer(Now now) override;
+  TimePoint NextDeadline() const override;
+
+ private:
+  void ExecuteBatch(Now now, const v1::ForwardWritesRequest& request,
+                    v1::ForwardWritesResponse& response);
+
+  const ControllerConfig& config_;
+  const uint64_t generation_;
+  Plan& plan_;
+  DeferredReplies& replies_;
+  TenantLeases leases_;
+  TenantUpkeep upkeep_;
+  std::map<uint64_t, int64_t> last_batches_;  // by process, in this epoch
+};
+
+}  // namespace kvorum::controller

@@ -1,0 +1,101 @@
+#include "server/controller/tenants/tenant_leases.h"
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+
+#include "server/base/mutants.h"
+#include "server/metadata/tenants/tenant_writes.h"
+
+namespace kvorum::controller {
+namespace {
+
+constexpr int kLeaseDeadlinesPerTurn = 5'000;
+constexpr int kLeaseEndsPerTurn = 500;
+
+}  // namespace
+
+void TenantLeases::Clear() {
+  sweeps_.clear();
+  plan_.Discard(std::make_shared<Deadlines<Key>>(std::exchange(expiries_, {})));
+}
+
+void TenantLeases::Extend(TimePoint now, TenantId tenant, tenants::LeaseId lease,
+                          int64_t ttl_seconds) {
+  const Duration ttl = std::chrono::seconds(ttl_seconds);
+  expiries_.Set({tenant, lease}, now < kNever - ttl ? now + ttl : kNever);
+}
+
+v1::LeaseAnswer TenantLeases::Answer(TimePoint now, const v1::LeaseQuery& query,
+                                     bool& is_committed) {
+  const MetadataImage& image = *plan_.latest();
+  const tenants::Tenant* tenant = image.tenants().Find(query.tenant_id());
+  v1::LeaseAnswer answer;
+  answer.set_error(
+      tenants::CheckAccess(image.acls(), tenant, generation_, query.principal(), query.renews()));
+  const tenants::Lease* lease = nullptr;
+  if (answer.error() == v1::TENANT_ERROR_NONE) {
+    lease = tenant->keyspace.leases().Find(query.lease_id());
+    answer.set_error(lease == nullptr ? v1::TENANT_ERROR_LEASE_NOT_FOUND : v1::TENANT_ERROR_NONE);
+  }
+  is_committed = is_committed && lease != nullptr && lease->granted_at < plan_.committed_end();
+  if (lease == nullptr) {
+    return answer;
+  }
+  bool extends = query.renews() || !expiries_.Contains({query.tenant_id(), query.lease_id()});
+  KVORUM_MUTANT(TenantRenewalForgotten, extends = !query.renews() && extends);
+  if (extends) {
+    Extend(now, query.tenant_id(), query.lease_id(), lease->ttl_seconds);
+  }
+  const Duration remaining =
+      expiries_.Find({query.tenant_id(), query.lease_id()}).value_or(now) - now;
+  answer.set_ttl_seconds(lease->ttl_seconds);
+  answer.set_remaining_seconds(std::max<int64_t>(remaining / std::chrono::seconds(1), 0));
+  return answer;
+}
+
+void TenantLeases::Sweep(TimePoint now) {
+  for (int budget = kLeaseDeadlinesPerTurn; budget > 0 && !sweeps_.empty(); --budget) {
+    auto& [id, last] = *sweeps_.begin();
+    if (const tenants::Tenant* tenant = plan_.latest()->tenants().Find(id)) {
+      const tenants::Keyspace::Leases& leases = tenant->keyspace.leases();
+      if (const auto next = last.has_value() ? leases.upper_bound(*last) : leases.begin();
+          next != leases.end()) {
+        Extend(now, id, next->key, next->value.ttl_seconds);
+        last = next->key;
+        continue;
+      }
+    }
+    sweeps_.erase(sweeps_.begin());
+  }
+}
+
+void TenantLeases::HandleTimer(Now now, const std::function<void(TenantId)>& on_written) {
+  // An imported lease can have the id, and so the deadline, of one that the import has replaced.
+  if (!sweeps_.empty()) {
+    Sweep(now.now);
+    return;
+  }
+  int64_t changes = 0;
+  for (int i = 0; i < kLeaseEndsPerTurn && changes < tenants::kMaxChangesPerRevision; ++i) {
+    const std::optional<Key> due = expiries_.FirstDue(now.now);
+    if (!due.has_value()) {
+      return;
+    }
+    expiries_.Remove(*due);
+    const tenants::Tenant* tenant = plan_.latest()->tenants().Find(due->first);
+    if (tenant == nullptr || tenant->settings->state() != v1::TENANT_STATE_SERVING) {
+      continue;
+    }
+    // The jump comes first, because a revision before it could repeat one of the lost history.
+    if (!tenant->Serves(generation_)) {
+      Extend(now.now, due->first, due->second, tenants::kMinLeaseSeconds);
+    } else if (auto end = tenants::DecideLeaseEnd(*tenant, due->second); end.has_record()) {
+      changes += end.work;
+      plan_.AppendBatch(now, {std::move(end.record)});
+      on_written(due->first);
+    }
+  }
+}
+
+}  // namespace kvorum::controller

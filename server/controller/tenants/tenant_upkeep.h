@@ -1,0 +1,58 @@
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "server/base/time.h"
+#include "server/leader/deadlines.h"
+#include "server/leader/plan.h"
+#include "server/metadata/tenants/tenant.h"
+
+namespace kvorum::controller {
+
+// Does the work that would otherwise need an operator: it jumps the revision after a restore,
+// compacts a history at its limit, trims compacted changes, and empties tenants that do not serve.
+// It visits only the tenants that were written recently. Owned by TenantDuty; loop thread only.
+class TenantUpkeep {
+ public:
+  // A revision is trimmed only after this time, so that watches and responses can still read it.
+  static constexpr Duration kTrimDelay = std::chrono::seconds(5);
+  static constexpr Duration kVisitInterval = std::chrono::milliseconds(250);
+
+  // One record drops about `slice` changes.
+  TenantUpkeep(Plan& plan, uint64_t generation, int32_t slice)
+      : plan_(plan), generation_(generation), slice_(slice) {}
+
+  // Schedules a visit of the tenant, unless one is scheduled.
+  void Note(TimePoint due, TenantId id);
+  void Clear();
+
+  // Visits the tenants that are due, but appends at most one record.
+  void HandleTimer(Now now);
+  TimePoint NextDeadline() const { return visits_.Next(); }
+
+ private:
+  struct Ages {
+    std::deque<std::pair<TimePoint, tenants::Revision>> young;  // when each was first seen
+    tenants::Revision old = -1;  // the last revision that is older than kTrimDelay
+    bool is_cutting = false;     // the history is on its way from the limit to 90% of it
+  };
+
+  std::optional<v1::MetadataRecord> Visit(Now now, const tenants::Tenant& tenant, Ages& ages) const;
+  std::optional<v1::MetadataRecord> Empty(const tenants::Tenant& tenant) const;
+  // Returns the revision up to which one slice of the history can be dropped. The slice ends at
+  // `limit`, or once it has `bytes`.
+  tenants::Revision EndOfSlice(const tenants::Keyspace& keyspace, tenants::Revision limit,
+                               int64_t bytes) const;
+
+  Plan& plan_;
+  const uint64_t generation_;
+  const int32_t slice_;
+  Deadlines<TenantId> visits_;
+  std::map<TenantId, Ages> ages_;
+};
+
+}  // namespace kvorum::controller
