@@ -1,6 +1,7 @@
 #pragma once
 
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "server/base/ids.h"
@@ -10,6 +11,8 @@
 namespace kvorum {
 
 class CommitFeed;
+class MetadataDelta;
+class RecordParser;
 
 // Turns committed batches into the committed image, and passes them on to the subscribers: the same
 // code on the leader and on every follower. Owned by Node; loop thread only.
@@ -22,7 +25,13 @@ class CommitApplier {
   // REQUIRES: the batches follow on applied_end(), all of them committed. A record that this
   // version does not know ends the process: it can't tell what it would be missing.
   // The image shares its new entries with `planned`, which is the leader's other image, or null.
-  void Apply(const std::vector<RecordBatch>& batches, const MetadataImage* planned = nullptr);
+  // Returns false if it has paused, possibly before the last batch, because the tenants' records
+  // have changed so many keys that other work must run first.
+  bool Apply(const std::vector<RecordBatch>& batches, const MetadataImage* planned = nullptr);
+
+  // Keeps the outcomes of the writes that `process` has forwarded, until they are taken.
+  void CollectOutcomesOf(uint64_t process) { process_ = process; }
+  std::vector<v1::TenantOutcome> TakeOutcomes() { return std::exchange(outcomes_, {}); }
 
   // Goes on from `image`, which a snapshot gave. `chain_hash`: of the log below its end.
   void ResetTo(std::shared_ptr<const MetadataImage> image, uint64_t chain_hash);
@@ -35,7 +44,12 @@ class CommitApplier {
   int64_t applied_bytes() const { return applied_bytes_; }
 
  private:
+  // Returns true if the batch has a tenant's record.
+  bool Replay(const RecordBatch& batch, RecordParser& parser, MetadataDelta& delta);
+
   CommitFeed& feed_;
+  uint64_t process_ = 0;
+  std::vector<v1::TenantOutcome> outcomes_;
   int64_t applied_bytes_ = 0;
   uint64_t chain_hash_;
   std::shared_ptr<const MetadataImage> image_;

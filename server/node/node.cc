@@ -24,6 +24,13 @@ raft::RaftConfig WithCallbacks(raft::RaftConfig config, const Node* node) {
   return config;
 }
 
+v1::EtcdMemberRecord EtcdMemberOf(const NodeConfig& config) {
+  v1::EtcdMemberRecord member;
+  member.set_node_id(config.raft.self.node_id.value());
+  member.set_url(config.etcd_url);
+  return member;
+}
+
 }  // namespace
 
 class Node::Appender : public controller::LogAppender {
@@ -128,6 +135,7 @@ class Node::SnapshotTarget : public SnapshotOwner {
     if (node_.executor_.failed()) {
       return;
     }
+    node_.forwarder_.OnSnapshotLoaded();
     node_.applier_.ResetTo(std::move(image), chain_hash);
     node_.OnApplied(now);
     node_.is_apply_due_ = true;
@@ -175,6 +183,9 @@ Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Rand
                  reads_, quorum_changes_, snapshots_, digests_, history_, ports.observer,
                  step_raft_, config_.controller.access, promotions_},
                 config_.controller.default_command_timeout),
+      forwarder_({core_, applier_, serving_state_, controller_, read_offsets_, ports.transport,
+                  ports.host, [this] { return accepts_commands(); }},
+                 random.Next(), EtcdMemberOf(config_)),
       held_answers_(config_.raft.fetch_max_wait, config_.snapshots.retry_interval) {
   const absl::Status rules = CheckAccessRules();
   KVORUM_CHECK(rules.ok(), "{}", rules.ToString());
@@ -260,6 +271,15 @@ void Node::HandleReadBarrier(Now now, const v1::ReadBarrierRequest& request,
   requests_.renewals().AnswerBarrier(now, request, std::move(done));
 }
 
+void Node::HandleForwardWrites(Now now, const v1::ForwardWritesRequest& request,
+                               Done<v1::ForwardWritesResponse> done) {
+  if (read_offsets_.IsForThisReplica(request.header())) {
+    forwarder_.Execute(now, request, std::move(done));
+  } else {
+    done(MakeError(ErrorReason::INVALID_VOTER_KEY, "the batch is for another replica"));
+  }
+}
+
 // --- from the publish loop ---
 
 void Node::HandleReadCommitted(Now, OffsetAndEpoch from, size_t max_bytes,
@@ -275,7 +295,8 @@ void Node::HandleConfirmCommittedEnd(Now now, publish::CommittedLog::EndDone don
 // --- commits and roles ---
 
 void Node::ApplyCommitted(Now now) {
-  while (!is_apply_read_outstanding_ && !snapshots_.is_loading() && !executor_.failed()) {
+  while (!is_apply_read_outstanding_ && !is_apply_paused_ && !snapshots_.is_loading() &&
+         !executor_.failed()) {
     const Offset committed = core_.high_watermark().value_or(Offset(0));
     const Offset applied = applier_.applied_end();
     if (applied >= committed) {
@@ -316,12 +337,15 @@ void Node::OnCommittedRead(Now now, const absl::StatusOr<std::vector<RecordBatch
 
 void Node::Apply(Now now, const std::vector<RecordBatch>& batches) {
   controller_.BeforeCommit();
-  applier_.Apply(batches, controller_.latest().get());
-  int64_t bytes = 0;
-  for (const RecordBatch& batch : batches) {
-    bytes += static_cast<int64_t>(batch.encoded_size());
+  const int64_t bytes_before = applier_.applied_bytes();
+  if (!applier_.Apply(batches, controller_.latest().get())) {
+    is_apply_paused_ = true;
+    ports_.host.Post([this](Now) {
+      is_apply_paused_ = false;
+      is_apply_due_ = true;
+    });
   }
-  snapshots_.OnApplied(bytes);
+  snapshots_.OnApplied(applier_.applied_bytes() - bytes_before);
   OnApplied(now);
   MaybeMakeSnapshot(now);
 }
@@ -398,7 +422,7 @@ TimePoint Node::NextDeadline() const {
                                   ? kNever
                                   : std::min(disk_space_.NextCheck(), snapshots_.NextDeadline());
   return std::min({core_.NextDeadline(), of_controller, of_upkeep, held_answers_.NextDeadline(),
-                   reads_.NextDeadline(), freshness_.NextDeadline(),
+                   reads_.NextDeadline(), freshness_.NextDeadline(), forwarder_.NextDeadline(),
                    is_raft_stopping_ ? kNever : drain_deadline_});
 }
 
@@ -419,6 +443,7 @@ void Node::MaybeFinishDraining(Now now) {
   Step(now, raft::BeginShutdown{});
   reads_.Stop(now);
   requests_.renewals().Stop();
+  forwarder_.Stop();
   snapshots_.FailWaiting(ServingState::ShuttingDown());
   digests_.FailWaiting(ServingState::ShuttingDown());
 }
@@ -467,6 +492,7 @@ void Node::PublishLeader() {
 void Node::EndTurn(Now now) {
   // Executing effects can cause new ones, such as an activation or the answer to a read.
   while (!executor_.failed()) {
+    forwarder_.Step(now);
     read_offsets_.OnEndOfTurn(now);
     MaybeFinishDraining(now);
     std::optional<raft::Effects> effects = core_.TakeEffects();
@@ -485,6 +511,7 @@ void Node::EndTurn(Now now) {
       ApplyCommitted(now);
     }
   }
+  forwarder_.OnTurnEnded();
   if (!executor_.failed()) {
     peers_.NoteLoading(config_.raft.self, IsLoading());
     promotions_.ExpireSuccessor(now.now, core_);

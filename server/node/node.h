@@ -38,6 +38,7 @@
 #include "server/node/recent_batches.h"
 #include "server/node/serving_state.h"
 #include "server/node/snapshots.h"
+#include "server/node/write_forwarder.h"
 #include "server/publish/committed_log.h"
 #include "server/raft/raft_core.h"
 #include "storage/storage.h"
@@ -48,6 +49,7 @@ struct NodeConfig {
   raft::RaftConfig raft;        // encoders are filled in by Node
   std::string client_endpoint;  // this node's client listener, host:port, for leader hints
   std::optional<raft::PeerAddress> kafka_endpoint;  // the advertised Kafka listener, if it has one
+  std::string etcd_url = {};                        // the advertised etcd listener, if it has one
   PromotionConfig promotion;
   controller::ControllerConfig controller;
   SnapshotConfig snapshots;
@@ -96,6 +98,10 @@ class Node {
   void HandleReadBarrier(Now now, const v1::ReadBarrierRequest& request,
                          Done<v1::ReadBarrierResponse> done);
 
+  // Executes a batch of writes that reached another member's etcd listener.
+  void HandleForwardWrites(Now now, const v1::ForwardWritesRequest& request,
+                           Done<v1::ForwardWritesResponse> done);
+
   // Records, for DescribeQuorum, a replica's disk state that was learned without a Fetch.
   void NoteDisk(Now now, const ReplicaKey& replica, raft::DiskState disk);
 
@@ -105,6 +111,7 @@ class Node {
 
   // --- from brokers, clients and operators ---
   ClientRequests& requests() { return requests_; }
+  WriteForwarder& forwarder() { return forwarder_; }
   KnownPeers& peers() { return peers_; }
   const KnownPeers& peers() const { return peers_; }
   Promotions& promotions() { return promotions_; }
@@ -194,6 +201,7 @@ class Node {
   CommitHistory history_;
   Promotions promotions_{config_.promotion, config_.raft};
   ClientRequests requests_;
+  WriteForwarder forwarder_;
   DelayedFetchResponses held_answers_;
   LogMeter log_meter_{[this](Duration took) { ports_.observer.OnCommitted(took); }};
 
@@ -201,6 +209,7 @@ class Node {
   std::optional<Offset> catch_up_end_;  // the first high watermark that a leader has sent
   bool is_apply_due_ = false;           // at the end of the turn
   bool is_apply_read_outstanding_ = false;
+  bool is_apply_paused_ = false;  // until the next turn
   // Elected, but not active until the epoch's first record commits.
   std::optional<raft::LeadershipChange> won_;
   TimePoint next_hand_over_{};  // earliest time of the next transfer to a voter with free space

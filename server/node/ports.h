@@ -41,6 +41,13 @@ class PeerTransport {
   virtual bool SendReadBarrier(const raft::Voter&, v1::ReadBarrierRequest, BarrierDone) {
     return false;
   }
+  // Forwards a batch of the tenants' writes, under the same rules.
+  using WritesDone = std::function<void(absl::StatusOr<v1::ForwardWritesResponse>)>;
+  virtual bool SendWrites(const raft::Voter&,
+                          const std::shared_ptr<const v1::ForwardWritesRequest>&,
+                          const WritesDone&) {
+    return false;
+  }
 };
 
 // The thread (or the virtual processor) a node lives on.

@@ -6,15 +6,13 @@
 #include "server/base/check.h"
 
 namespace kvorum {
-namespace {
 
-bool IsForReplica(const v1::RaftRequestHeader& header, const raft::RaftConfig& config) {
+bool ReadOffsets::IsForThisReplica(const v1::RaftRequestHeader& header) const {
+  const raft::RaftConfig& config = ports_.config;
   return header.cluster_id() == config.cluster_id && header.generation() == config.generation &&
          header.receiver().node_id() == config.self.node_id.value() &&
          header.receiver().directory_id() == config.self.directory_id.ToBytes();
 }
-
-}  // namespace
 
 void ReadOffsets::Find(Now now, Done done) {
   if (ports_.core.is_leader()) {
@@ -81,7 +79,7 @@ void ReadOffsets::AnswerBarrier(Now now, const v1::ReadBarrierRequest& request,
     response.set_read_offset(read_offset.value());
     done(when, std::move(response));
   };
-  if (!IsForReplica(request.header(), ports_.config)) {
+  if (!IsForThisReplica(request.header())) {
     answer(now,
            request.header().cluster_id() == ports_.config.cluster_id
                ? v1::RAFT_ERROR_INVALID_VOTER_KEY
@@ -117,15 +115,14 @@ void ReadOffsets::MaybeSendBarrier(Now now) {
   }
 }
 
-bool ReadOffsets::SendBarrier(v1::ReadBarrierRequest request, BarrierDone done) {
+const raft::Voter* ReadOffsets::AddressToLeader(v1::RaftRequestHeader& header) const {
   const std::optional<NodeId> leader_id = ports_.core.leader_id();
   const raft::Voter* leader =
       leader_id.has_value() ? ports_.core.voters().Find(*leader_id) : nullptr;
   const ReplicaKey& self = ports_.config.self;
   if (leader == nullptr || leader->key == self) {
-    return false;
+    return nullptr;
   }
-  v1::RaftRequestHeader& header = *request.mutable_header();
   header.set_cluster_id(ports_.config.cluster_id);
   header.set_generation(ports_.config.generation);
   header.mutable_sender()->set_node_id(self.node_id.value());
@@ -133,6 +130,14 @@ bool ReadOffsets::SendBarrier(v1::ReadBarrierRequest request, BarrierDone done) 
   header.mutable_receiver()->set_node_id(leader->key.node_id.value());
   header.mutable_receiver()->set_directory_id(leader->key.directory_id.ToBytes());
   header.set_client_endpoint(ports_.client_endpoint);
+  return leader;
+}
+
+bool ReadOffsets::SendBarrier(v1::ReadBarrierRequest request, BarrierDone done) {
+  const raft::Voter* leader = AddressToLeader(*request.mutable_header());
+  if (leader == nullptr) {
+    return false;
+  }
   return ports_.transport.SendReadBarrier(
       *leader, std::move(request),
       [this, done = std::move(done)](absl::StatusOr<v1::ReadBarrierResponse> response) {

@@ -55,6 +55,11 @@ class ReadOffsets {
 
   bool is_confirming() const { return !confirming_.empty(); }
 
+  // Fills `header` for a call to the leader, and returns the leader. Returns null if there is no
+  // leader, or if it is this node.
+  const raft::Voter* AddressToLeader(v1::RaftRequestHeader& header) const;
+  bool IsForThisReplica(const v1::RaftRequestHeader& header) const;
+
   // Fills the header of `request` and sends it to the leader. `done` runs later on the loop.
   // Returns false, and drops `done`, if no leader can be asked.
   using BarrierDone = std::function<void(Now, const absl::StatusOr<v1::ReadBarrierResponse>&)>;

@@ -6,6 +6,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
+#include "server/controller/tenants/tenant_duty.h"
 #include "server/metadata/item_status.h"
 
 namespace kvorum {
@@ -31,14 +32,63 @@ void Renewals::Renew(Now now, const v1::RenewSessionRequest& request, const Requ
 // A renewal appends nothing, so a controller that accepts no writes answers it too.
 void Renewals::RenewConfirmed(Now now, const v1::RenewSessionRequest& request,
                               const RequestContext& context, Done done) {
-  if (!ports_.controller.is_active() || ports_.controller.epoch() != ports_.core.epoch()) {
+  if (!IsActive()) {
     done(ports_.serving_state.NotLeader());
   } else {
     ports_.controller.HandleRenewSession(now, request, context, std::move(done));
   }
 }
 
+bool Renewals::IsActive() const {
+  return ports_.controller.is_active() && ports_.controller.epoch() == ports_.core.epoch();
+}
+
+void Renewals::AskLeader(Now now, v1::ReadBarrierRequest request, const BarrierDone& done) {
+  if (request.leases().empty()) {
+    ports_.read_offsets.Find(now, [done](Now, const absl::StatusOr<Offset>& offset) {
+      v1::ReadBarrierResponse response;
+      response.set_read_offset(offset.value_or(Offset(0)).value());
+      done(offset.ok() ? absl::StatusOr<v1::ReadBarrierResponse>(response) : offset.status());
+    });
+    return;
+  }
+  if (!ports_.core.is_leader()) {
+    if (!ports_.read_offsets.SendBarrier(std::move(request),
+                                         [done](Now, const auto& response) { done(response); })) {
+      done(ports_.serving_state.NotLeader());
+    }
+    return;
+  }
+  KVORUM_MUTANT(TenantRenewalUnconfirmed, return AnswerLeases(now, request, {}, done));
+  ports_.read_offsets.ConfirmLeadership(
+      now, [this, request = std::move(request), done](Now confirmed, const auto& committed_end) {
+        if (!committed_end.ok()) {
+          done(committed_end.status());
+          return;
+        }
+        v1::ReadBarrierResponse response;
+        response.set_read_offset(committed_end->value());
+        AnswerLeases(confirmed, request, std::move(response), done);
+      });
+}
+
+void Renewals::AnswerLeases(Now now, const v1::ReadBarrierRequest& request,
+                            v1::ReadBarrierResponse response, const BarrierDone& done) {
+  if (IsActive() && response.header().error() == v1::RAFT_ERROR_NONE) {
+    ports_.controller.tenants().HandleLeases(now, request, std::move(response), done);
+  } else {
+    done(MakeError(ErrorReason::NOT_CONTROLLER, "this controller cannot renew leases now"));
+  }
+}
+
 void Renewals::AnswerBarrier(Now now, const v1::ReadBarrierRequest& request, BarrierDone done) {
+  if (request.leases_size() > 0) {
+    ports_.read_offsets.AnswerBarrier(
+        now, request, [this, request, done](Now confirmed, v1::ReadBarrierResponse response) {
+          AnswerLeases(confirmed, request, std::move(response), done);
+        });
+    return;
+  }
   // The barrier checks the sender's cluster and confirms the leadership.
   ports_.read_offsets.AnswerBarrier(
       now, request,

@@ -40,6 +40,9 @@ class Renewals {
              Done done);
   // Answers a follower's read barrier, and renews the session that it may carry.
   void AnswerBarrier(Now now, const v1::ReadBarrierRequest& request, BarrierDone done);
+  // Gets the read offset, and the leader's answers to the tenants' lease queries in `request`.
+  // Works on any node.
+  void AskLeader(Now now, v1::ReadBarrierRequest request, const BarrierDone& done);
   // Fails the renewals that wait for the leader.
   void Stop();
 
@@ -47,6 +50,9 @@ class Renewals {
   // REQUIRES: the leadership was confirmed after the request arrived.
   void RenewConfirmed(Now now, const v1::RenewSessionRequest& request,
                       const RequestContext& context, Done done);
+  bool IsActive() const;
+  void AnswerLeases(Now now, const v1::ReadBarrierRequest& request,
+                    v1::ReadBarrierResponse response, const BarrierDone& done);
   bool Forward(const v1::RenewSessionRequest& request, const RequestContext& context,
                const Done& done);
   void OnLeaderAnswer(uint64_t id, const absl::StatusOr<v1::ReadBarrierResponse>& response);

@@ -156,6 +156,10 @@ const std::vector<std::string>& CommandMethods() {
                                     "kvorum.v1.BalanceService/AlterBalance",
                                     "kvorum.v1.PolicyService/SetPolicy",
                                     "kvorum.v1.PolicyService/DeletePolicy",
+                                    "kvorum.v1.TenantService/CreateTenant",
+                                    "kvorum.v1.TenantService/AlterTenant",
+                                    "kvorum.v1.TenantService/DeleteTenant",
+                                    "kvorum.v1.TenantService/ImportTenant",
                                     "kvorum.v1.KafkaService/EnableKafka",
                                     "kvorum.v1.KafkaService/ResumeKafka",
                                     "kvorum.v1.KafkaService/HandBack",
@@ -183,6 +187,7 @@ const std::vector<std::string>& QueryMethods() {
                                     "kvorum.v1.CredentialService/DescribeUserScramCredentials",
                                     "kvorum.v1.FeatureService/DescribeFeatures",
                                     "kvorum.v1.PolicyService/ListPolicies",
+                                    "kvorum.v1.TenantService/ListTenants",
                                     "kvorum.v1.PolicyService/CheckPolicies",
                                     "kvorum.v1.KafkaService/DescribeKafka",
                                     "kvorum.v1.SessionService/ListSessions",
@@ -229,7 +234,8 @@ const std::vector<std::string>& RaftMethods() {
   static const auto& methods = *new std::vector<std::string>{
       "kvorum.v1.RaftService/Vote",           "kvorum.v1.RaftService/BeginQuorumEpoch",
       "kvorum.v1.RaftService/EndQuorumEpoch", "kvorum.v1.RaftService/Fetch",
-      "kvorum.v1.RaftService/ReadBarrier",    "kvorum.v1.RaftService/UpdateRaftVoter"};
+      "kvorum.v1.RaftService/ReadBarrier",    "kvorum.v1.RaftService/UpdateRaftVoter",
+      "kvorum.v1.RaftService/ForwardWrites"};
   return methods;
 }
 

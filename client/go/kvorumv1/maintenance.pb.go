@@ -41,6 +41,7 @@ const (
 	ThingKind_THING_KIND_POLICY       ThingKind = 14
 	ThingKind_THING_KIND_BALANCE      ThingKind = 15
 	ThingKind_THING_KIND_ENTRY_LIMITS ThingKind = 16 // named "store", "each namespace" or "namespace"
+	ThingKind_THING_KIND_TENANT       ThingKind = 17 // `setting` describes the change
 )
 
 // Enum value maps for ThingKind.
@@ -63,6 +64,7 @@ var (
 		14: "THING_KIND_POLICY",
 		15: "THING_KIND_BALANCE",
 		16: "THING_KIND_ENTRY_LIMITS",
+		17: "THING_KIND_TENANT",
 	}
 	ThingKind_value = map[string]int32{
 		"THING_KIND_UNSPECIFIED":  0,
@@ -82,6 +84,7 @@ var (
 		"THING_KIND_POLICY":       14,
 		"THING_KIND_BALANCE":      15,
 		"THING_KIND_ENTRY_LIMITS": 16,
+		"THING_KIND_TENANT":       17,
 	}
 )
 
@@ -1324,7 +1327,7 @@ const file_kvorum_v1_maintenance_proto_rawDesc = "" +
 	"\rsearched_from\x18\x04 \x01(\x03R\fsearchedFrom\x12(\n" +
 	"\x10log_start_offset\x18\x05 \x01(\x03R\x0elogStartOffset\x12 \n" +
 	"\flog_start_ms\x18\x06 \x01(\x03R\n" +
-	"logStartMs*\xa5\x03\n" +
+	"logStartMs*\xbc\x03\n" +
 	"\tThingKind\x12\x1a\n" +
 	"\x16THING_KIND_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10THING_KIND_TOPIC\x10\x01\x12\x18\n" +
@@ -1343,7 +1346,8 @@ const file_kvorum_v1_maintenance_proto_rawDesc = "" +
 	"\x10THING_KIND_BLOCK\x10\r\x12\x15\n" +
 	"\x11THING_KIND_POLICY\x10\x0e\x12\x16\n" +
 	"\x12THING_KIND_BALANCE\x10\x0f\x12\x1b\n" +
-	"\x17THING_KIND_ENTRY_LIMITS\x10\x102\xfb\x03\n" +
+	"\x17THING_KIND_ENTRY_LIMITS\x10\x10\x12\x15\n" +
+	"\x11THING_KIND_TENANT\x10\x112\xfb\x03\n" +
 	"\x12MaintenanceService\x12f\n" +
 	"\x0fTriggerSnapshot\x12!.kvorum.v1.TriggerSnapshotRequest\x1a\".kvorum.v1.TriggerSnapshotResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x02\x12a\n" +
 	"\x0eDigestMetadata\x12 .kvorum.v1.DigestMetadataRequest\x1a!.kvorum.v1.DigestMetadataResponse\"\n" +

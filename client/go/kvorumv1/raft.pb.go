@@ -456,6 +456,7 @@ type ReadBarrierRequest struct {
 	state         protoimpl.MessageState      `protogen:"open.v1"`
 	Header        *RaftRequestHeader          `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
 	Renewal       *ReadBarrierRequest_Renewal `protobuf:"bytes,2,opt,name=renewal,proto3" json:"renewal,omitempty"` // absent for reads
+	Leases        []*LeaseQuery               `protobuf:"bytes,3,rep,name=leases,proto3" json:"leases,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -504,12 +505,20 @@ func (x *ReadBarrierRequest) GetRenewal() *ReadBarrierRequest_Renewal {
 	return nil
 }
 
+func (x *ReadBarrierRequest) GetLeases() []*LeaseQuery {
+	if x != nil {
+		return x.Leases
+	}
+	return nil
+}
+
 type ReadBarrierResponse struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Header     *RaftResponseHeader    `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
 	ReadOffset int64                  `protobuf:"varint,2,opt,name=read_offset,json=readOffset,proto3" json:"read_offset,omitempty"` // without an error
 	// The outcome of the request's renewal. A leader of an earlier release omits it.
-	Renewal       *ItemStatus `protobuf:"bytes,3,opt,name=renewal,proto3" json:"renewal,omitempty"`
+	Renewal       *ItemStatus    `protobuf:"bytes,3,opt,name=renewal,proto3" json:"renewal,omitempty"`
+	Leases        []*LeaseAnswer `protobuf:"bytes,4,rep,name=leases,proto3" json:"leases,omitempty"` // in the order of the request
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -565,6 +574,143 @@ func (x *ReadBarrierResponse) GetRenewal() *ItemStatus {
 	return nil
 }
 
+func (x *ReadBarrierResponse) GetLeases() []*LeaseAnswer {
+	if x != nil {
+		return x.Leases
+	}
+	return nil
+}
+
+type ForwardWritesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Header        *RaftRequestHeader     `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	Process       uint64                 `protobuf:"fixed64,2,opt,name=process,proto3" json:"process,omitempty"` // random for each start of the sender
+	Batch         int64                  `protobuf:"varint,3,opt,name=batch,proto3" json:"batch,omitempty"`      // grows within the process. A batch that was overtaken is not executed.
+	Epoch         int32                  `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`      // only the leader of this epoch may execute the batch
+	Writes        []*TenantWrite         `protobuf:"bytes,5,rep,name=writes,proto3" json:"writes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForwardWritesRequest) Reset() {
+	*x = ForwardWritesRequest{}
+	mi := &file_kvorum_v1_raft_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForwardWritesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForwardWritesRequest) ProtoMessage() {}
+
+func (x *ForwardWritesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_raft_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForwardWritesRequest.ProtoReflect.Descriptor instead.
+func (*ForwardWritesRequest) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *ForwardWritesRequest) GetHeader() *RaftRequestHeader {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *ForwardWritesRequest) GetProcess() uint64 {
+	if x != nil {
+		return x.Process
+	}
+	return 0
+}
+
+func (x *ForwardWritesRequest) GetBatch() int64 {
+	if x != nil {
+		return x.Batch
+	}
+	return 0
+}
+
+func (x *ForwardWritesRequest) GetEpoch() int32 {
+	if x != nil {
+		return x.Epoch
+	}
+	return 0
+}
+
+func (x *ForwardWritesRequest) GetWrites() []*TenantWrite {
+	if x != nil {
+		return x.Writes
+	}
+	return nil
+}
+
+// A write that has neither a result here nor its tag in the log below `end_offset` was not
+// executed, and never will be.
+type ForwardWritesResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	EndOffset     int64                  `protobuf:"varint,1,opt,name=end_offset,json=endOffset,proto3" json:"end_offset,omitempty"` // committed
+	Results       []*TenantWriteResult   `protobuf:"bytes,2,rep,name=results,proto3" json:"results,omitempty"`                       // of the writes that appended no record
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForwardWritesResponse) Reset() {
+	*x = ForwardWritesResponse{}
+	mi := &file_kvorum_v1_raft_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForwardWritesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForwardWritesResponse) ProtoMessage() {}
+
+func (x *ForwardWritesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_raft_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForwardWritesResponse.ProtoReflect.Descriptor instead.
+func (*ForwardWritesResponse) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ForwardWritesResponse) GetEndOffset() int64 {
+	if x != nil {
+		return x.EndOffset
+	}
+	return 0
+}
+
+func (x *ForwardWritesResponse) GetResults() []*TenantWriteResult {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
 // A replica and where it listens for the other controllers.
 type ControllerAddress struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -577,7 +723,7 @@ type ControllerAddress struct {
 
 func (x *ControllerAddress) Reset() {
 	*x = ControllerAddress{}
-	mi := &file_kvorum_v1_raft_proto_msgTypes[5]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -589,7 +735,7 @@ func (x *ControllerAddress) String() string {
 func (*ControllerAddress) ProtoMessage() {}
 
 func (x *ControllerAddress) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_raft_proto_msgTypes[5]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -602,7 +748,7 @@ func (x *ControllerAddress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ControllerAddress.ProtoReflect.Descriptor instead.
 func (*ControllerAddress) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{5}
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ControllerAddress) GetKey() *ReplicaKey {
@@ -639,7 +785,7 @@ type VoteRequest struct {
 
 func (x *VoteRequest) Reset() {
 	*x = VoteRequest{}
-	mi := &file_kvorum_v1_raft_proto_msgTypes[6]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -651,7 +797,7 @@ func (x *VoteRequest) String() string {
 func (*VoteRequest) ProtoMessage() {}
 
 func (x *VoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_raft_proto_msgTypes[6]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -664,7 +810,7 @@ func (x *VoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VoteRequest.ProtoReflect.Descriptor instead.
 func (*VoteRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{6}
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *VoteRequest) GetHeader() *RaftRequestHeader {
@@ -712,7 +858,7 @@ type VoteResponse struct {
 
 func (x *VoteResponse) Reset() {
 	*x = VoteResponse{}
-	mi := &file_kvorum_v1_raft_proto_msgTypes[7]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -724,7 +870,7 @@ func (x *VoteResponse) String() string {
 func (*VoteResponse) ProtoMessage() {}
 
 func (x *VoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_raft_proto_msgTypes[7]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -737,7 +883,7 @@ func (x *VoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VoteResponse.ProtoReflect.Descriptor instead.
 func (*VoteResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{7}
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *VoteResponse) GetHeader() *RaftResponseHeader {
@@ -764,7 +910,7 @@ type BeginQuorumEpochRequest struct {
 
 func (x *BeginQuorumEpochRequest) Reset() {
 	*x = BeginQuorumEpochRequest{}
-	mi := &file_kvorum_v1_raft_proto_msgTypes[8]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -776,7 +922,7 @@ func (x *BeginQuorumEpochRequest) String() string {
 func (*BeginQuorumEpochRequest) ProtoMessage() {}
 
 func (x *BeginQuorumEpochRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_raft_proto_msgTypes[8]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -789,7 +935,7 @@ func (x *BeginQuorumEpochRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginQuorumEpochRequest.ProtoReflect.Descriptor instead.
 func (*BeginQuorumEpochRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{8}
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *BeginQuorumEpochRequest) GetHeader() *RaftRequestHeader {
@@ -815,7 +961,7 @@ type BeginQuorumEpochResponse struct {
 
 func (x *BeginQuorumEpochResponse) Reset() {
 	*x = BeginQuorumEpochResponse{}
-	mi := &file_kvorum_v1_raft_proto_msgTypes[9]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -827,7 +973,7 @@ func (x *BeginQuorumEpochResponse) String() string {
 func (*BeginQuorumEpochResponse) ProtoMessage() {}
 
 func (x *BeginQuorumEpochResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_raft_proto_msgTypes[9]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -840,7 +986,7 @@ func (x *BeginQuorumEpochResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginQuorumEpochResponse.ProtoReflect.Descriptor instead.
 func (*BeginQuorumEpochResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{9}
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *BeginQuorumEpochResponse) GetHeader() *RaftResponseHeader {
@@ -863,7 +1009,7 @@ type EndQuorumEpochRequest struct {
 
 func (x *EndQuorumEpochRequest) Reset() {
 	*x = EndQuorumEpochRequest{}
-	mi := &file_kvorum_v1_raft_proto_msgTypes[10]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -875,7 +1021,7 @@ func (x *EndQuorumEpochRequest) String() string {
 func (*EndQuorumEpochRequest) ProtoMessage() {}
 
 func (x *EndQuorumEpochRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_raft_proto_msgTypes[10]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -888,7 +1034,7 @@ func (x *EndQuorumEpochRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndQuorumEpochRequest.ProtoReflect.Descriptor instead.
 func (*EndQuorumEpochRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{10}
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *EndQuorumEpochRequest) GetHeader() *RaftRequestHeader {
@@ -928,7 +1074,7 @@ type EndQuorumEpochResponse struct {
 
 func (x *EndQuorumEpochResponse) Reset() {
 	*x = EndQuorumEpochResponse{}
-	mi := &file_kvorum_v1_raft_proto_msgTypes[11]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -940,7 +1086,7 @@ func (x *EndQuorumEpochResponse) String() string {
 func (*EndQuorumEpochResponse) ProtoMessage() {}
 
 func (x *EndQuorumEpochResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_raft_proto_msgTypes[11]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -953,7 +1099,7 @@ func (x *EndQuorumEpochResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndQuorumEpochResponse.ProtoReflect.Descriptor instead.
 func (*EndQuorumEpochResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{11}
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *EndQuorumEpochResponse) GetHeader() *RaftResponseHeader {
@@ -986,7 +1132,7 @@ type FetchRequest struct {
 
 func (x *FetchRequest) Reset() {
 	*x = FetchRequest{}
-	mi := &file_kvorum_v1_raft_proto_msgTypes[12]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -998,7 +1144,7 @@ func (x *FetchRequest) String() string {
 func (*FetchRequest) ProtoMessage() {}
 
 func (x *FetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_raft_proto_msgTypes[12]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1011,7 +1157,7 @@ func (x *FetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchRequest.ProtoReflect.Descriptor instead.
 func (*FetchRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{12}
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *FetchRequest) GetHeader() *RaftRequestHeader {
@@ -1125,7 +1271,7 @@ type KafkaProfile struct {
 
 func (x *KafkaProfile) Reset() {
 	*x = KafkaProfile{}
-	mi := &file_kvorum_v1_raft_proto_msgTypes[13]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1137,7 +1283,7 @@ func (x *KafkaProfile) String() string {
 func (*KafkaProfile) ProtoMessage() {}
 
 func (x *KafkaProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_raft_proto_msgTypes[13]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1150,7 +1296,7 @@ func (x *KafkaProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KafkaProfile.ProtoReflect.Descriptor instead.
 func (*KafkaProfile) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{13}
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *KafkaProfile) GetDirectoryId() []byte {
@@ -1200,7 +1346,7 @@ type FetchResponse struct {
 
 func (x *FetchResponse) Reset() {
 	*x = FetchResponse{}
-	mi := &file_kvorum_v1_raft_proto_msgTypes[14]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1212,7 +1358,7 @@ func (x *FetchResponse) String() string {
 func (*FetchResponse) ProtoMessage() {}
 
 func (x *FetchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_raft_proto_msgTypes[14]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1225,7 +1371,7 @@ func (x *FetchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchResponse.ProtoReflect.Descriptor instead.
 func (*FetchResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{14}
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *FetchResponse) GetHeader() *RaftResponseHeader {
@@ -1295,7 +1441,7 @@ type SnapshotId struct {
 
 func (x *SnapshotId) Reset() {
 	*x = SnapshotId{}
-	mi := &file_kvorum_v1_raft_proto_msgTypes[15]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1307,7 +1453,7 @@ func (x *SnapshotId) String() string {
 func (*SnapshotId) ProtoMessage() {}
 
 func (x *SnapshotId) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_raft_proto_msgTypes[15]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1320,7 +1466,7 @@ func (x *SnapshotId) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotId.ProtoReflect.Descriptor instead.
 func (*SnapshotId) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{15}
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SnapshotId) GetEndOffset() int64 {
@@ -1349,7 +1495,7 @@ type FetchSnapshotRequest struct {
 
 func (x *FetchSnapshotRequest) Reset() {
 	*x = FetchSnapshotRequest{}
-	mi := &file_kvorum_v1_raft_proto_msgTypes[16]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1361,7 +1507,7 @@ func (x *FetchSnapshotRequest) String() string {
 func (*FetchSnapshotRequest) ProtoMessage() {}
 
 func (x *FetchSnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_raft_proto_msgTypes[16]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1374,7 +1520,7 @@ func (x *FetchSnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchSnapshotRequest.ProtoReflect.Descriptor instead.
 func (*FetchSnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{16}
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *FetchSnapshotRequest) GetHeader() *RaftRequestHeader {
@@ -1418,7 +1564,7 @@ type FetchSnapshotResponse struct {
 
 func (x *FetchSnapshotResponse) Reset() {
 	*x = FetchSnapshotResponse{}
-	mi := &file_kvorum_v1_raft_proto_msgTypes[17]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1430,7 +1576,7 @@ func (x *FetchSnapshotResponse) String() string {
 func (*FetchSnapshotResponse) ProtoMessage() {}
 
 func (x *FetchSnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_raft_proto_msgTypes[17]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1443,7 +1589,7 @@ func (x *FetchSnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchSnapshotResponse.ProtoReflect.Descriptor instead.
 func (*FetchSnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{17}
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *FetchSnapshotResponse) GetHeader() *RaftResponseHeader {
@@ -1493,7 +1639,7 @@ type UpdateRaftVoterRequest struct {
 
 func (x *UpdateRaftVoterRequest) Reset() {
 	*x = UpdateRaftVoterRequest{}
-	mi := &file_kvorum_v1_raft_proto_msgTypes[18]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1505,7 +1651,7 @@ func (x *UpdateRaftVoterRequest) String() string {
 func (*UpdateRaftVoterRequest) ProtoMessage() {}
 
 func (x *UpdateRaftVoterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_raft_proto_msgTypes[18]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1518,7 +1664,7 @@ func (x *UpdateRaftVoterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRaftVoterRequest.ProtoReflect.Descriptor instead.
 func (*UpdateRaftVoterRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{18}
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *UpdateRaftVoterRequest) GetHeader() *RaftRequestHeader {
@@ -1559,7 +1705,7 @@ type UpdateRaftVoterResponse struct {
 
 func (x *UpdateRaftVoterResponse) Reset() {
 	*x = UpdateRaftVoterResponse{}
-	mi := &file_kvorum_v1_raft_proto_msgTypes[19]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1571,7 +1717,7 @@ func (x *UpdateRaftVoterResponse) String() string {
 func (*UpdateRaftVoterResponse) ProtoMessage() {}
 
 func (x *UpdateRaftVoterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_raft_proto_msgTypes[19]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1584,7 +1730,7 @@ func (x *UpdateRaftVoterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRaftVoterResponse.ProtoReflect.Descriptor instead.
 func (*UpdateRaftVoterResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{19}
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *UpdateRaftVoterResponse) GetHeader() *RaftResponseHeader {
@@ -1604,7 +1750,7 @@ type EpochEnd struct {
 
 func (x *EpochEnd) Reset() {
 	*x = EpochEnd{}
-	mi := &file_kvorum_v1_raft_proto_msgTypes[20]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1616,7 +1762,7 @@ func (x *EpochEnd) String() string {
 func (*EpochEnd) ProtoMessage() {}
 
 func (x *EpochEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_raft_proto_msgTypes[20]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1629,7 +1775,7 @@ func (x *EpochEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EpochEnd.ProtoReflect.Descriptor instead.
 func (*EpochEnd) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{20}
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *EpochEnd) GetEpoch() int32 {
@@ -1659,7 +1805,7 @@ type ReadBarrierRequest_Renewal struct {
 
 func (x *ReadBarrierRequest_Renewal) Reset() {
 	*x = ReadBarrierRequest_Renewal{}
-	mi := &file_kvorum_v1_raft_proto_msgTypes[21]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1671,7 +1817,7 @@ func (x *ReadBarrierRequest_Renewal) String() string {
 func (*ReadBarrierRequest_Renewal) ProtoMessage() {}
 
 func (x *ReadBarrierRequest_Renewal) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_raft_proto_msgTypes[21]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1719,7 +1865,7 @@ var File_kvorum_v1_raft_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_raft_proto_rawDesc = "" +
 	"\n" +
-	"\x14kvorum/v1/raft.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/quorum.proto\"H\n" +
+	"\x14kvorum/v1/raft.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/quorum.proto\x1a\x1ckvorum/v1/tenant_write.proto\"H\n" +
 	"\n" +
 	"ReplicaKey\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x05R\x06nodeId\x12!\n" +
@@ -1757,21 +1903,33 @@ const file_kvorum_v1_raft_proto_rawDesc = "" +
 	" \x01(\x05R\x10minMetadataLevel\x12,\n" +
 	"\x12max_metadata_level\x18\v \x01(\x05R\x10maxMetadataLevel\x12:\n" +
 	"\x0ekafka_endpoint\x18\f \x01(\v2\x13.kvorum.v1.EndpointR\rkafkaEndpoint\x12)\n" +
-	"\x10other_generation\x18\r \x01(\bR\x0fotherGeneration\"\x97\x02\n" +
+	"\x10other_generation\x18\r \x01(\bR\x0fotherGeneration\"\xc6\x02\n" +
 	"\x12ReadBarrierRequest\x124\n" +
 	"\x06header\x18\x01 \x01(\v2\x1c.kvorum.v1.RaftRequestHeaderR\x06header\x12?\n" +
-	"\arenewal\x18\x02 \x01(\v2%.kvorum.v1.ReadBarrierRequest.RenewalR\arenewal\x1a\x89\x01\n" +
+	"\arenewal\x18\x02 \x01(\v2%.kvorum.v1.ReadBarrierRequest.RenewalR\arenewal\x12-\n" +
+	"\x06leases\x18\x03 \x03(\v2\x15.kvorum.v1.LeaseQueryR\x06leases\x1a\x89\x01\n" +
 	"\aRenewal\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\x01 \x01(\tR\tsessionId\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12\x18\n" +
 	"\aaddress\x18\x03 \x01(\tR\aaddress\x12'\n" +
-	"\x0fprincipal_alias\x18\x04 \x01(\tR\x0eprincipalAlias\"\x9e\x01\n" +
+	"\x0fprincipal_alias\x18\x04 \x01(\tR\x0eprincipalAlias\"\xce\x01\n" +
 	"\x13ReadBarrierResponse\x125\n" +
 	"\x06header\x18\x01 \x01(\v2\x1d.kvorum.v1.RaftResponseHeaderR\x06header\x12\x1f\n" +
 	"\vread_offset\x18\x02 \x01(\x03R\n" +
 	"readOffset\x12/\n" +
-	"\arenewal\x18\x03 \x01(\v2\x15.kvorum.v1.ItemStatusR\arenewal\"d\n" +
+	"\arenewal\x18\x03 \x01(\v2\x15.kvorum.v1.ItemStatusR\arenewal\x12.\n" +
+	"\x06leases\x18\x04 \x03(\v2\x16.kvorum.v1.LeaseAnswerR\x06leases\"\xc2\x01\n" +
+	"\x14ForwardWritesRequest\x124\n" +
+	"\x06header\x18\x01 \x01(\v2\x1c.kvorum.v1.RaftRequestHeaderR\x06header\x12\x18\n" +
+	"\aprocess\x18\x02 \x01(\x06R\aprocess\x12\x14\n" +
+	"\x05batch\x18\x03 \x01(\x03R\x05batch\x12\x14\n" +
+	"\x05epoch\x18\x04 \x01(\x05R\x05epoch\x12.\n" +
+	"\x06writes\x18\x05 \x03(\v2\x16.kvorum.v1.TenantWriteR\x06writes\"n\n" +
+	"\x15ForwardWritesResponse\x12\x1d\n" +
+	"\n" +
+	"end_offset\x18\x01 \x01(\x03R\tendOffset\x126\n" +
+	"\aresults\x18\x02 \x03(\v2\x1c.kvorum.v1.TenantWriteResultR\aresults\"d\n" +
 	"\x11ControllerAddress\x12'\n" +
 	"\x03key\x18\x01 \x01(\v2\x15.kvorum.v1.ReplicaKeyR\x03key\x12\x12\n" +
 	"\x04host\x18\x02 \x01(\tR\x04host\x12\x12\n" +
@@ -1880,7 +2038,7 @@ const file_kvorum_v1_raft_proto_rawDesc = "" +
 	"\x18RAFT_ERROR_OTHER_PROCESS\x10\r\x12\x15\n" +
 	"\x11RAFT_ERROR_CLONED\x10\x0e\x12\x17\n" +
 	"\x13RAFT_ERROR_PUT_BACK\x10\x0f\x12\x1c\n" +
-	"\x18RAFT_ERROR_OTHER_HISTORY\x10\x102\xb8\x05\n" +
+	"\x18RAFT_ERROR_OTHER_HISTORY\x10\x102\x94\x06\n" +
 	"\vRaftService\x12?\n" +
 	"\x04Vote\x12\x16.kvorum.v1.VoteRequest\x1a\x17.kvorum.v1.VoteResponse\"\x06\xda\xe2\x18\x02\b\x05\x12c\n" +
 	"\x10BeginQuorumEpoch\x12\".kvorum.v1.BeginQuorumEpochRequest\x1a#.kvorum.v1.BeginQuorumEpochResponse\"\x06\xda\xe2\x18\x02\b\x05\x12]\n" +
@@ -1888,7 +2046,8 @@ const file_kvorum_v1_raft_proto_rawDesc = "" +
 	"\x05Fetch\x12\x17.kvorum.v1.FetchRequest\x1a\x18.kvorum.v1.FetchResponse\"\x06\xda\xe2\x18\x02\b\x05\x12L\n" +
 	"\vFetchStream\x12\x17.kvorum.v1.FetchRequest\x1a\x18.kvorum.v1.FetchResponse\"\x06\xda\xe2\x18\x02\b\x05(\x010\x01\x12Z\n" +
 	"\rFetchSnapshot\x12\x1f.kvorum.v1.FetchSnapshotRequest\x1a .kvorum.v1.FetchSnapshotResponse\"\x06\xda\xe2\x18\x02\b\x05\x12T\n" +
-	"\vReadBarrier\x12\x1d.kvorum.v1.ReadBarrierRequest\x1a\x1e.kvorum.v1.ReadBarrierResponse\"\x06\xda\xe2\x18\x02\b\x05\x12`\n" +
+	"\vReadBarrier\x12\x1d.kvorum.v1.ReadBarrierRequest\x1a\x1e.kvorum.v1.ReadBarrierResponse\"\x06\xda\xe2\x18\x02\b\x05\x12Z\n" +
+	"\rForwardWrites\x12\x1f.kvorum.v1.ForwardWritesRequest\x1a .kvorum.v1.ForwardWritesResponse\"\x06\xda\xe2\x18\x02\b\x05\x12`\n" +
 	"\x0fUpdateRaftVoter\x12!.kvorum.v1.UpdateRaftVoterRequest\x1a\".kvorum.v1.UpdateRaftVoterResponse\"\x06\xda\xe2\x18\x02\b\x05B1\n" +
 	"\tkvorum.v1B\x04RaftZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
@@ -1905,7 +2064,7 @@ func file_kvorum_v1_raft_proto_rawDescGZIP() []byte {
 }
 
 var file_kvorum_v1_raft_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_kvorum_v1_raft_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_kvorum_v1_raft_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_kvorum_v1_raft_proto_goTypes = []any{
 	(RaftError)(0),                     // 0: kvorum.v1.RaftError
 	(*ReplicaKey)(nil),                 // 1: kvorum.v1.ReplicaKey
@@ -1913,80 +2072,93 @@ var file_kvorum_v1_raft_proto_goTypes = []any{
 	(*RaftResponseHeader)(nil),         // 3: kvorum.v1.RaftResponseHeader
 	(*ReadBarrierRequest)(nil),         // 4: kvorum.v1.ReadBarrierRequest
 	(*ReadBarrierResponse)(nil),        // 5: kvorum.v1.ReadBarrierResponse
-	(*ControllerAddress)(nil),          // 6: kvorum.v1.ControllerAddress
-	(*VoteRequest)(nil),                // 7: kvorum.v1.VoteRequest
-	(*VoteResponse)(nil),               // 8: kvorum.v1.VoteResponse
-	(*BeginQuorumEpochRequest)(nil),    // 9: kvorum.v1.BeginQuorumEpochRequest
-	(*BeginQuorumEpochResponse)(nil),   // 10: kvorum.v1.BeginQuorumEpochResponse
-	(*EndQuorumEpochRequest)(nil),      // 11: kvorum.v1.EndQuorumEpochRequest
-	(*EndQuorumEpochResponse)(nil),     // 12: kvorum.v1.EndQuorumEpochResponse
-	(*FetchRequest)(nil),               // 13: kvorum.v1.FetchRequest
-	(*KafkaProfile)(nil),               // 14: kvorum.v1.KafkaProfile
-	(*FetchResponse)(nil),              // 15: kvorum.v1.FetchResponse
-	(*SnapshotId)(nil),                 // 16: kvorum.v1.SnapshotId
-	(*FetchSnapshotRequest)(nil),       // 17: kvorum.v1.FetchSnapshotRequest
-	(*FetchSnapshotResponse)(nil),      // 18: kvorum.v1.FetchSnapshotResponse
-	(*UpdateRaftVoterRequest)(nil),     // 19: kvorum.v1.UpdateRaftVoterRequest
-	(*UpdateRaftVoterResponse)(nil),    // 20: kvorum.v1.UpdateRaftVoterResponse
-	(*EpochEnd)(nil),                   // 21: kvorum.v1.EpochEnd
-	(*ReadBarrierRequest_Renewal)(nil), // 22: kvorum.v1.ReadBarrierRequest.Renewal
-	(*Endpoint)(nil),                   // 23: kvorum.v1.Endpoint
-	(*ItemStatus)(nil),                 // 24: kvorum.v1.ItemStatus
-	(DiskState)(0),                     // 25: kvorum.v1.DiskState
+	(*ForwardWritesRequest)(nil),       // 6: kvorum.v1.ForwardWritesRequest
+	(*ForwardWritesResponse)(nil),      // 7: kvorum.v1.ForwardWritesResponse
+	(*ControllerAddress)(nil),          // 8: kvorum.v1.ControllerAddress
+	(*VoteRequest)(nil),                // 9: kvorum.v1.VoteRequest
+	(*VoteResponse)(nil),               // 10: kvorum.v1.VoteResponse
+	(*BeginQuorumEpochRequest)(nil),    // 11: kvorum.v1.BeginQuorumEpochRequest
+	(*BeginQuorumEpochResponse)(nil),   // 12: kvorum.v1.BeginQuorumEpochResponse
+	(*EndQuorumEpochRequest)(nil),      // 13: kvorum.v1.EndQuorumEpochRequest
+	(*EndQuorumEpochResponse)(nil),     // 14: kvorum.v1.EndQuorumEpochResponse
+	(*FetchRequest)(nil),               // 15: kvorum.v1.FetchRequest
+	(*KafkaProfile)(nil),               // 16: kvorum.v1.KafkaProfile
+	(*FetchResponse)(nil),              // 17: kvorum.v1.FetchResponse
+	(*SnapshotId)(nil),                 // 18: kvorum.v1.SnapshotId
+	(*FetchSnapshotRequest)(nil),       // 19: kvorum.v1.FetchSnapshotRequest
+	(*FetchSnapshotResponse)(nil),      // 20: kvorum.v1.FetchSnapshotResponse
+	(*UpdateRaftVoterRequest)(nil),     // 21: kvorum.v1.UpdateRaftVoterRequest
+	(*UpdateRaftVoterResponse)(nil),    // 22: kvorum.v1.UpdateRaftVoterResponse
+	(*EpochEnd)(nil),                   // 23: kvorum.v1.EpochEnd
+	(*ReadBarrierRequest_Renewal)(nil), // 24: kvorum.v1.ReadBarrierRequest.Renewal
+	(*Endpoint)(nil),                   // 25: kvorum.v1.Endpoint
+	(*LeaseQuery)(nil),                 // 26: kvorum.v1.LeaseQuery
+	(*ItemStatus)(nil),                 // 27: kvorum.v1.ItemStatus
+	(*LeaseAnswer)(nil),                // 28: kvorum.v1.LeaseAnswer
+	(*TenantWrite)(nil),                // 29: kvorum.v1.TenantWrite
+	(*TenantWriteResult)(nil),          // 30: kvorum.v1.TenantWriteResult
+	(DiskState)(0),                     // 31: kvorum.v1.DiskState
 }
 var file_kvorum_v1_raft_proto_depIdxs = []int32{
 	1,  // 0: kvorum.v1.RaftRequestHeader.sender:type_name -> kvorum.v1.ReplicaKey
 	1,  // 1: kvorum.v1.RaftRequestHeader.receiver:type_name -> kvorum.v1.ReplicaKey
-	23, // 2: kvorum.v1.RaftRequestHeader.kafka_endpoint:type_name -> kvorum.v1.Endpoint
-	16, // 3: kvorum.v1.RaftRequestHeader.committed:type_name -> kvorum.v1.SnapshotId
+	25, // 2: kvorum.v1.RaftRequestHeader.kafka_endpoint:type_name -> kvorum.v1.Endpoint
+	18, // 3: kvorum.v1.RaftRequestHeader.committed:type_name -> kvorum.v1.SnapshotId
 	0,  // 4: kvorum.v1.RaftResponseHeader.error:type_name -> kvorum.v1.RaftError
-	6,  // 5: kvorum.v1.RaftResponseHeader.leader_address:type_name -> kvorum.v1.ControllerAddress
-	23, // 6: kvorum.v1.RaftResponseHeader.kafka_endpoint:type_name -> kvorum.v1.Endpoint
+	8,  // 5: kvorum.v1.RaftResponseHeader.leader_address:type_name -> kvorum.v1.ControllerAddress
+	25, // 6: kvorum.v1.RaftResponseHeader.kafka_endpoint:type_name -> kvorum.v1.Endpoint
 	2,  // 7: kvorum.v1.ReadBarrierRequest.header:type_name -> kvorum.v1.RaftRequestHeader
-	22, // 8: kvorum.v1.ReadBarrierRequest.renewal:type_name -> kvorum.v1.ReadBarrierRequest.Renewal
-	3,  // 9: kvorum.v1.ReadBarrierResponse.header:type_name -> kvorum.v1.RaftResponseHeader
-	24, // 10: kvorum.v1.ReadBarrierResponse.renewal:type_name -> kvorum.v1.ItemStatus
-	1,  // 11: kvorum.v1.ControllerAddress.key:type_name -> kvorum.v1.ReplicaKey
-	2,  // 12: kvorum.v1.VoteRequest.header:type_name -> kvorum.v1.RaftRequestHeader
-	3,  // 13: kvorum.v1.VoteResponse.header:type_name -> kvorum.v1.RaftResponseHeader
-	2,  // 14: kvorum.v1.BeginQuorumEpochRequest.header:type_name -> kvorum.v1.RaftRequestHeader
-	3,  // 15: kvorum.v1.BeginQuorumEpochResponse.header:type_name -> kvorum.v1.RaftResponseHeader
-	2,  // 16: kvorum.v1.EndQuorumEpochRequest.header:type_name -> kvorum.v1.RaftRequestHeader
-	1,  // 17: kvorum.v1.EndQuorumEpochRequest.preferred_candidates:type_name -> kvorum.v1.ReplicaKey
-	3,  // 18: kvorum.v1.EndQuorumEpochResponse.header:type_name -> kvorum.v1.RaftResponseHeader
-	2,  // 19: kvorum.v1.FetchRequest.header:type_name -> kvorum.v1.RaftRequestHeader
-	25, // 20: kvorum.v1.FetchRequest.disk:type_name -> kvorum.v1.DiskState
-	14, // 21: kvorum.v1.FetchRequest.kafka_profile:type_name -> kvorum.v1.KafkaProfile
-	3,  // 22: kvorum.v1.FetchResponse.header:type_name -> kvorum.v1.RaftResponseHeader
-	21, // 23: kvorum.v1.FetchResponse.diverging_epoch:type_name -> kvorum.v1.EpochEnd
-	16, // 24: kvorum.v1.FetchResponse.snapshot_id:type_name -> kvorum.v1.SnapshotId
-	2,  // 25: kvorum.v1.FetchSnapshotRequest.header:type_name -> kvorum.v1.RaftRequestHeader
-	16, // 26: kvorum.v1.FetchSnapshotRequest.snapshot_id:type_name -> kvorum.v1.SnapshotId
-	3,  // 27: kvorum.v1.FetchSnapshotResponse.header:type_name -> kvorum.v1.RaftResponseHeader
-	16, // 28: kvorum.v1.FetchSnapshotResponse.snapshot_id:type_name -> kvorum.v1.SnapshotId
-	2,  // 29: kvorum.v1.UpdateRaftVoterRequest.header:type_name -> kvorum.v1.RaftRequestHeader
-	3,  // 30: kvorum.v1.UpdateRaftVoterResponse.header:type_name -> kvorum.v1.RaftResponseHeader
-	7,  // 31: kvorum.v1.RaftService.Vote:input_type -> kvorum.v1.VoteRequest
-	9,  // 32: kvorum.v1.RaftService.BeginQuorumEpoch:input_type -> kvorum.v1.BeginQuorumEpochRequest
-	11, // 33: kvorum.v1.RaftService.EndQuorumEpoch:input_type -> kvorum.v1.EndQuorumEpochRequest
-	13, // 34: kvorum.v1.RaftService.Fetch:input_type -> kvorum.v1.FetchRequest
-	13, // 35: kvorum.v1.RaftService.FetchStream:input_type -> kvorum.v1.FetchRequest
-	17, // 36: kvorum.v1.RaftService.FetchSnapshot:input_type -> kvorum.v1.FetchSnapshotRequest
-	4,  // 37: kvorum.v1.RaftService.ReadBarrier:input_type -> kvorum.v1.ReadBarrierRequest
-	19, // 38: kvorum.v1.RaftService.UpdateRaftVoter:input_type -> kvorum.v1.UpdateRaftVoterRequest
-	8,  // 39: kvorum.v1.RaftService.Vote:output_type -> kvorum.v1.VoteResponse
-	10, // 40: kvorum.v1.RaftService.BeginQuorumEpoch:output_type -> kvorum.v1.BeginQuorumEpochResponse
-	12, // 41: kvorum.v1.RaftService.EndQuorumEpoch:output_type -> kvorum.v1.EndQuorumEpochResponse
-	15, // 42: kvorum.v1.RaftService.Fetch:output_type -> kvorum.v1.FetchResponse
-	15, // 43: kvorum.v1.RaftService.FetchStream:output_type -> kvorum.v1.FetchResponse
-	18, // 44: kvorum.v1.RaftService.FetchSnapshot:output_type -> kvorum.v1.FetchSnapshotResponse
-	5,  // 45: kvorum.v1.RaftService.ReadBarrier:output_type -> kvorum.v1.ReadBarrierResponse
-	20, // 46: kvorum.v1.RaftService.UpdateRaftVoter:output_type -> kvorum.v1.UpdateRaftVoterResponse
-	39, // [39:47] is the sub-list for method output_type
-	31, // [31:39] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	24, // 8: kvorum.v1.ReadBarrierRequest.renewal:type_name -> kvorum.v1.ReadBarrierRequest.Renewal
+	26, // 9: kvorum.v1.ReadBarrierRequest.leases:type_name -> kvorum.v1.LeaseQuery
+	3,  // 10: kvorum.v1.ReadBarrierResponse.header:type_name -> kvorum.v1.RaftResponseHeader
+	27, // 11: kvorum.v1.ReadBarrierResponse.renewal:type_name -> kvorum.v1.ItemStatus
+	28, // 12: kvorum.v1.ReadBarrierResponse.leases:type_name -> kvorum.v1.LeaseAnswer
+	2,  // 13: kvorum.v1.ForwardWritesRequest.header:type_name -> kvorum.v1.RaftRequestHeader
+	29, // 14: kvorum.v1.ForwardWritesRequest.writes:type_name -> kvorum.v1.TenantWrite
+	30, // 15: kvorum.v1.ForwardWritesResponse.results:type_name -> kvorum.v1.TenantWriteResult
+	1,  // 16: kvorum.v1.ControllerAddress.key:type_name -> kvorum.v1.ReplicaKey
+	2,  // 17: kvorum.v1.VoteRequest.header:type_name -> kvorum.v1.RaftRequestHeader
+	3,  // 18: kvorum.v1.VoteResponse.header:type_name -> kvorum.v1.RaftResponseHeader
+	2,  // 19: kvorum.v1.BeginQuorumEpochRequest.header:type_name -> kvorum.v1.RaftRequestHeader
+	3,  // 20: kvorum.v1.BeginQuorumEpochResponse.header:type_name -> kvorum.v1.RaftResponseHeader
+	2,  // 21: kvorum.v1.EndQuorumEpochRequest.header:type_name -> kvorum.v1.RaftRequestHeader
+	1,  // 22: kvorum.v1.EndQuorumEpochRequest.preferred_candidates:type_name -> kvorum.v1.ReplicaKey
+	3,  // 23: kvorum.v1.EndQuorumEpochResponse.header:type_name -> kvorum.v1.RaftResponseHeader
+	2,  // 24: kvorum.v1.FetchRequest.header:type_name -> kvorum.v1.RaftRequestHeader
+	31, // 25: kvorum.v1.FetchRequest.disk:type_name -> kvorum.v1.DiskState
+	16, // 26: kvorum.v1.FetchRequest.kafka_profile:type_name -> kvorum.v1.KafkaProfile
+	3,  // 27: kvorum.v1.FetchResponse.header:type_name -> kvorum.v1.RaftResponseHeader
+	23, // 28: kvorum.v1.FetchResponse.diverging_epoch:type_name -> kvorum.v1.EpochEnd
+	18, // 29: kvorum.v1.FetchResponse.snapshot_id:type_name -> kvorum.v1.SnapshotId
+	2,  // 30: kvorum.v1.FetchSnapshotRequest.header:type_name -> kvorum.v1.RaftRequestHeader
+	18, // 31: kvorum.v1.FetchSnapshotRequest.snapshot_id:type_name -> kvorum.v1.SnapshotId
+	3,  // 32: kvorum.v1.FetchSnapshotResponse.header:type_name -> kvorum.v1.RaftResponseHeader
+	18, // 33: kvorum.v1.FetchSnapshotResponse.snapshot_id:type_name -> kvorum.v1.SnapshotId
+	2,  // 34: kvorum.v1.UpdateRaftVoterRequest.header:type_name -> kvorum.v1.RaftRequestHeader
+	3,  // 35: kvorum.v1.UpdateRaftVoterResponse.header:type_name -> kvorum.v1.RaftResponseHeader
+	9,  // 36: kvorum.v1.RaftService.Vote:input_type -> kvorum.v1.VoteRequest
+	11, // 37: kvorum.v1.RaftService.BeginQuorumEpoch:input_type -> kvorum.v1.BeginQuorumEpochRequest
+	13, // 38: kvorum.v1.RaftService.EndQuorumEpoch:input_type -> kvorum.v1.EndQuorumEpochRequest
+	15, // 39: kvorum.v1.RaftService.Fetch:input_type -> kvorum.v1.FetchRequest
+	15, // 40: kvorum.v1.RaftService.FetchStream:input_type -> kvorum.v1.FetchRequest
+	19, // 41: kvorum.v1.RaftService.FetchSnapshot:input_type -> kvorum.v1.FetchSnapshotRequest
+	4,  // 42: kvorum.v1.RaftService.ReadBarrier:input_type -> kvorum.v1.ReadBarrierRequest
+	6,  // 43: kvorum.v1.RaftService.ForwardWrites:input_type -> kvorum.v1.ForwardWritesRequest
+	21, // 44: kvorum.v1.RaftService.UpdateRaftVoter:input_type -> kvorum.v1.UpdateRaftVoterRequest
+	10, // 45: kvorum.v1.RaftService.Vote:output_type -> kvorum.v1.VoteResponse
+	12, // 46: kvorum.v1.RaftService.BeginQuorumEpoch:output_type -> kvorum.v1.BeginQuorumEpochResponse
+	14, // 47: kvorum.v1.RaftService.EndQuorumEpoch:output_type -> kvorum.v1.EndQuorumEpochResponse
+	17, // 48: kvorum.v1.RaftService.Fetch:output_type -> kvorum.v1.FetchResponse
+	17, // 49: kvorum.v1.RaftService.FetchStream:output_type -> kvorum.v1.FetchResponse
+	20, // 50: kvorum.v1.RaftService.FetchSnapshot:output_type -> kvorum.v1.FetchSnapshotResponse
+	5,  // 51: kvorum.v1.RaftService.ReadBarrier:output_type -> kvorum.v1.ReadBarrierResponse
+	7,  // 52: kvorum.v1.RaftService.ForwardWrites:output_type -> kvorum.v1.ForwardWritesResponse
+	22, // 53: kvorum.v1.RaftService.UpdateRaftVoter:output_type -> kvorum.v1.UpdateRaftVoterResponse
+	45, // [45:54] is the sub-list for method output_type
+	36, // [36:45] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_raft_proto_init() }
@@ -1997,14 +2169,15 @@ func file_kvorum_v1_raft_proto_init() {
 	file_kvorum_v1_access_proto_init()
 	file_kvorum_v1_common_proto_init()
 	file_kvorum_v1_quorum_proto_init()
-	file_kvorum_v1_raft_proto_msgTypes[14].OneofWrappers = []any{}
+	file_kvorum_v1_tenant_write_proto_init()
+	file_kvorum_v1_raft_proto_msgTypes[16].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_raft_proto_rawDesc), len(file_kvorum_v1_raft_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   22,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -25,6 +25,7 @@ const (
 	RaftService_FetchStream_FullMethodName      = "/kvorum.v1.RaftService/FetchStream"
 	RaftService_FetchSnapshot_FullMethodName    = "/kvorum.v1.RaftService/FetchSnapshot"
 	RaftService_ReadBarrier_FullMethodName      = "/kvorum.v1.RaftService/ReadBarrier"
+	RaftService_ForwardWrites_FullMethodName    = "/kvorum.v1.RaftService/ForwardWrites"
 	RaftService_UpdateRaftVoter_FullMethodName  = "/kvorum.v1.RaftService/UpdateRaftVoter"
 )
 
@@ -49,6 +50,9 @@ type RaftServiceClient interface {
 	// Returns the offset that a linearizable read on another node must reflect. This is the committed
 	// end, confirmed by a majority in a round that began after the request arrived.
 	ReadBarrier(ctx context.Context, in *ReadBarrierRequest, opts ...grpc.CallOption) (*ReadBarrierResponse, error)
+	// Executes writes that reached the sender's etcd listener. The leader executes a batch at most
+	// once, so the sender repeats it unchanged after any failure.
+	ForwardWrites(ctx context.Context, in *ForwardWritesRequest, opts ...grpc.CallOption) (*ForwardWritesResponse, error)
 	// Updates the sender's address in the voter set (KIP-853).
 	UpdateRaftVoter(ctx context.Context, in *UpdateRaftVoterRequest, opts ...grpc.CallOption) (*UpdateRaftVoterResponse, error)
 }
@@ -134,6 +138,16 @@ func (c *raftServiceClient) ReadBarrier(ctx context.Context, in *ReadBarrierRequ
 	return out, nil
 }
 
+func (c *raftServiceClient) ForwardWrites(ctx context.Context, in *ForwardWritesRequest, opts ...grpc.CallOption) (*ForwardWritesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ForwardWritesResponse)
+	err := c.cc.Invoke(ctx, RaftService_ForwardWrites_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *raftServiceClient) UpdateRaftVoter(ctx context.Context, in *UpdateRaftVoterRequest, opts ...grpc.CallOption) (*UpdateRaftVoterResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(UpdateRaftVoterResponse)
@@ -165,6 +179,9 @@ type RaftServiceServer interface {
 	// Returns the offset that a linearizable read on another node must reflect. This is the committed
 	// end, confirmed by a majority in a round that began after the request arrived.
 	ReadBarrier(context.Context, *ReadBarrierRequest) (*ReadBarrierResponse, error)
+	// Executes writes that reached the sender's etcd listener. The leader executes a batch at most
+	// once, so the sender repeats it unchanged after any failure.
+	ForwardWrites(context.Context, *ForwardWritesRequest) (*ForwardWritesResponse, error)
 	// Updates the sender's address in the voter set (KIP-853).
 	UpdateRaftVoter(context.Context, *UpdateRaftVoterRequest) (*UpdateRaftVoterResponse, error)
 	mustEmbedUnimplementedRaftServiceServer()
@@ -197,6 +214,9 @@ func (UnimplementedRaftServiceServer) FetchSnapshot(context.Context, *FetchSnaps
 }
 func (UnimplementedRaftServiceServer) ReadBarrier(context.Context, *ReadBarrierRequest) (*ReadBarrierResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method ReadBarrier not implemented")
+}
+func (UnimplementedRaftServiceServer) ForwardWrites(context.Context, *ForwardWritesRequest) (*ForwardWritesResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method ForwardWrites not implemented")
 }
 func (UnimplementedRaftServiceServer) UpdateRaftVoter(context.Context, *UpdateRaftVoterRequest) (*UpdateRaftVoterResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method UpdateRaftVoter not implemented")
@@ -337,6 +357,24 @@ func _RaftService_ReadBarrier_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _RaftService_ForwardWrites_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ForwardWritesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RaftServiceServer).ForwardWrites(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: RaftService_ForwardWrites_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RaftServiceServer).ForwardWrites(ctx, req.(*ForwardWritesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _RaftService_UpdateRaftVoter_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(UpdateRaftVoterRequest)
 	if err := dec(in); err != nil {
@@ -385,6 +423,10 @@ var RaftService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ReadBarrier",
 			Handler:    _RaftService_ReadBarrier_Handler,
+		},
+		{
+			MethodName: "ForwardWrites",
+			Handler:    _RaftService_ForwardWrites_Handler,
 		},
 		{
 			MethodName: "UpdateRaftVoter",

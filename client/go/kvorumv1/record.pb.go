@@ -486,6 +486,61 @@ func (ScramMechanism) EnumDescriptor() ([]byte, []int) {
 	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{7}
 }
 
+type TenantState int32
+
+const (
+	TenantState_TENANT_STATE_UNSPECIFIED TenantState = 0
+	TenantState_TENANT_STATE_SERVING     TenantState = 1
+	TenantState_TENANT_STATE_CLEARING    TenantState = 2 // the leader removes its content, and an import follows
+	TenantState_TENANT_STATE_IMPORTING   TenantState = 3
+	TenantState_TENANT_STATE_DELETING    TenantState = 4 // the leader removes its content, and then the tenant
+)
+
+// Enum value maps for TenantState.
+var (
+	TenantState_name = map[int32]string{
+		0: "TENANT_STATE_UNSPECIFIED",
+		1: "TENANT_STATE_SERVING",
+		2: "TENANT_STATE_CLEARING",
+		3: "TENANT_STATE_IMPORTING",
+		4: "TENANT_STATE_DELETING",
+	}
+	TenantState_value = map[string]int32{
+		"TENANT_STATE_UNSPECIFIED": 0,
+		"TENANT_STATE_SERVING":     1,
+		"TENANT_STATE_CLEARING":    2,
+		"TENANT_STATE_IMPORTING":   3,
+		"TENANT_STATE_DELETING":    4,
+	}
+)
+
+func (x TenantState) Enum() *TenantState {
+	p := new(TenantState)
+	*p = x
+	return p
+}
+
+func (x TenantState) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (TenantState) Descriptor() protoreflect.EnumDescriptor {
+	return file_kvorum_v1_record_proto_enumTypes[8].Descriptor()
+}
+
+func (TenantState) Type() protoreflect.EnumType {
+	return &file_kvorum_v1_record_proto_enumTypes[8]
+}
+
+func (x TenantState) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use TenantState.Descriptor instead.
+func (TenantState) EnumDescriptor() ([]byte, []int) {
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{8}
+}
+
 // The bits of `unchanged_fields`.
 type PartitionChangeRecord_Field int32
 
@@ -532,11 +587,11 @@ func (x PartitionChangeRecord_Field) String() string {
 }
 
 func (PartitionChangeRecord_Field) Descriptor() protoreflect.EnumDescriptor {
-	return file_kvorum_v1_record_proto_enumTypes[8].Descriptor()
+	return file_kvorum_v1_record_proto_enumTypes[9].Descriptor()
 }
 
 func (PartitionChangeRecord_Field) Type() protoreflect.EnumType {
-	return &file_kvorum_v1_record_proto_enumTypes[8]
+	return &file_kvorum_v1_record_proto_enumTypes[9]
 }
 
 func (x PartitionChangeRecord_Field) Number() protoreflect.EnumNumber {
@@ -584,11 +639,11 @@ func (x EntryLimitsRecord_Scope) String() string {
 }
 
 func (EntryLimitsRecord_Scope) Descriptor() protoreflect.EnumDescriptor {
-	return file_kvorum_v1_record_proto_enumTypes[9].Descriptor()
+	return file_kvorum_v1_record_proto_enumTypes[10].Descriptor()
 }
 
 func (EntryLimitsRecord_Scope) Type() protoreflect.EnumType {
-	return &file_kvorum_v1_record_proto_enumTypes[9]
+	return &file_kvorum_v1_record_proto_enumTypes[10]
 }
 
 func (x EntryLimitsRecord_Scope) Number() protoreflect.EnumNumber {
@@ -639,11 +694,11 @@ func (x BalanceOutcome_Result) String() string {
 }
 
 func (BalanceOutcome_Result) Descriptor() protoreflect.EnumDescriptor {
-	return file_kvorum_v1_record_proto_enumTypes[10].Descriptor()
+	return file_kvorum_v1_record_proto_enumTypes[11].Descriptor()
 }
 
 func (BalanceOutcome_Result) Type() protoreflect.EnumType {
-	return &file_kvorum_v1_record_proto_enumTypes[10]
+	return &file_kvorum_v1_record_proto_enumTypes[11]
 }
 
 func (x BalanceOutcome_Result) Number() protoreflect.EnumNumber {
@@ -704,6 +759,14 @@ type MetadataRecord struct {
 	//	*MetadataRecord_ClaimGeneration
 	//	*MetadataRecord_ExpiryClock
 	//	*MetadataRecord_EntryLimits
+	//	*MetadataRecord_Tenant
+	//	*MetadataRecord_RemoveTenant
+	//	*MetadataRecord_TenantRevision
+	//	*MetadataRecord_TenantLease
+	//	*MetadataRecord_TenantCompaction
+	//	*MetadataRecord_TenantContent
+	//	*MetadataRecord_TenantPurge
+	//	*MetadataRecord_EtcdMember
 	Record        isMetadataRecord_Record `protobuf_oneof:"record"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1115,6 +1178,78 @@ func (x *MetadataRecord) GetEntryLimits() *EntryLimitsRecord {
 	return nil
 }
 
+func (x *MetadataRecord) GetTenant() *TenantRecord {
+	if x != nil {
+		if x, ok := x.Record.(*MetadataRecord_Tenant); ok {
+			return x.Tenant
+		}
+	}
+	return nil
+}
+
+func (x *MetadataRecord) GetRemoveTenant() *RemoveTenantRecord {
+	if x != nil {
+		if x, ok := x.Record.(*MetadataRecord_RemoveTenant); ok {
+			return x.RemoveTenant
+		}
+	}
+	return nil
+}
+
+func (x *MetadataRecord) GetTenantRevision() *TenantRevisionRecord {
+	if x != nil {
+		if x, ok := x.Record.(*MetadataRecord_TenantRevision); ok {
+			return x.TenantRevision
+		}
+	}
+	return nil
+}
+
+func (x *MetadataRecord) GetTenantLease() *TenantLeaseRecord {
+	if x != nil {
+		if x, ok := x.Record.(*MetadataRecord_TenantLease); ok {
+			return x.TenantLease
+		}
+	}
+	return nil
+}
+
+func (x *MetadataRecord) GetTenantCompaction() *TenantCompactionRecord {
+	if x != nil {
+		if x, ok := x.Record.(*MetadataRecord_TenantCompaction); ok {
+			return x.TenantCompaction
+		}
+	}
+	return nil
+}
+
+func (x *MetadataRecord) GetTenantContent() *TenantContentRecord {
+	if x != nil {
+		if x, ok := x.Record.(*MetadataRecord_TenantContent); ok {
+			return x.TenantContent
+		}
+	}
+	return nil
+}
+
+func (x *MetadataRecord) GetTenantPurge() *TenantPurgeRecord {
+	if x != nil {
+		if x, ok := x.Record.(*MetadataRecord_TenantPurge); ok {
+			return x.TenantPurge
+		}
+	}
+	return nil
+}
+
+func (x *MetadataRecord) GetEtcdMember() *EtcdMemberRecord {
+	if x != nil {
+		if x, ok := x.Record.(*MetadataRecord_EtcdMember); ok {
+			return x.EtcdMember
+		}
+	}
+	return nil
+}
+
 type isMetadataRecord_Record interface {
 	isMetadataRecord_Record()
 }
@@ -1284,6 +1419,38 @@ type MetadataRecord_EntryLimits struct {
 	EntryLimits *EntryLimitsRecord `protobuf:"bytes,80,opt,name=entry_limits,json=entryLimits,proto3,oneof"`
 }
 
+type MetadataRecord_Tenant struct {
+	Tenant *TenantRecord `protobuf:"bytes,81,opt,name=tenant,proto3,oneof"`
+}
+
+type MetadataRecord_RemoveTenant struct {
+	RemoveTenant *RemoveTenantRecord `protobuf:"bytes,82,opt,name=remove_tenant,json=removeTenant,proto3,oneof"`
+}
+
+type MetadataRecord_TenantRevision struct {
+	TenantRevision *TenantRevisionRecord `protobuf:"bytes,83,opt,name=tenant_revision,json=tenantRevision,proto3,oneof"`
+}
+
+type MetadataRecord_TenantLease struct {
+	TenantLease *TenantLeaseRecord `protobuf:"bytes,84,opt,name=tenant_lease,json=tenantLease,proto3,oneof"`
+}
+
+type MetadataRecord_TenantCompaction struct {
+	TenantCompaction *TenantCompactionRecord `protobuf:"bytes,85,opt,name=tenant_compaction,json=tenantCompaction,proto3,oneof"`
+}
+
+type MetadataRecord_TenantContent struct {
+	TenantContent *TenantContentRecord `protobuf:"bytes,86,opt,name=tenant_content,json=tenantContent,proto3,oneof"`
+}
+
+type MetadataRecord_TenantPurge struct {
+	TenantPurge *TenantPurgeRecord `protobuf:"bytes,87,opt,name=tenant_purge,json=tenantPurge,proto3,oneof"`
+}
+
+type MetadataRecord_EtcdMember struct {
+	EtcdMember *EtcdMemberRecord `protobuf:"bytes,88,opt,name=etcd_member,json=etcdMember,proto3,oneof"`
+}
+
 func (*MetadataRecord_NoOp) isMetadataRecord_Record() {}
 
 func (*MetadataRecord_RegisterBroker) isMetadataRecord_Record() {}
@@ -1365,6 +1532,22 @@ func (*MetadataRecord_ClaimGeneration) isMetadataRecord_Record() {}
 func (*MetadataRecord_ExpiryClock) isMetadataRecord_Record() {}
 
 func (*MetadataRecord_EntryLimits) isMetadataRecord_Record() {}
+
+func (*MetadataRecord_Tenant) isMetadataRecord_Record() {}
+
+func (*MetadataRecord_RemoveTenant) isMetadataRecord_Record() {}
+
+func (*MetadataRecord_TenantRevision) isMetadataRecord_Record() {}
+
+func (*MetadataRecord_TenantLease) isMetadataRecord_Record() {}
+
+func (*MetadataRecord_TenantCompaction) isMetadataRecord_Record() {}
+
+func (*MetadataRecord_TenantContent) isMetadataRecord_Record() {}
+
+func (*MetadataRecord_TenantPurge) isMetadataRecord_Record() {}
+
+func (*MetadataRecord_EtcdMember) isMetadataRecord_Record() {}
 
 // The payload of a data batch, which is one commit. `records` has the same field number as in
 // Commit and SnapshotChunk, so its bytes are streamed unchanged after a header. Private records
@@ -3660,6 +3843,7 @@ type WriteReasonRecord struct {
 	Reason        string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
 	Principal     string                 `protobuf:"bytes,2,opt,name=principal,proto3" json:"principal,omitempty"` // the caller; empty: unknown
 	Address       string                 `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"`     // the caller's address, without the port
+	Outcome       *TenantOutcome         `protobuf:"bytes,4,opt,name=outcome,proto3" json:"outcome,omitempty"`     // set instead of the other fields for a tenant's write
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3713,6 +3897,13 @@ func (x *WriteReasonRecord) GetAddress() string {
 		return x.Address
 	}
 	return ""
+}
+
+func (x *WriteReasonRecord) GetOutcome() *TenantOutcome {
+	if x != nil {
+		return x.Outcome
+	}
+	return nil
 }
 
 // The complete state of a client session. The time of the last renewal is soft state of the leader.
@@ -5028,6 +5219,841 @@ func (x *BalanceRecord) GetOutcome() *BalanceOutcome {
 	return nil
 }
 
+// Gives a principal access to one tenant on the etcd listener.
+type TenantBinding struct {
+	state         protoimpl.MessageState  `protogen:"open.v1"`
+	Principal     string                  `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"` // such as "User:patroni"
+	ReadOnly      bool                    `protobuf:"varint,2,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
+	Password      *TenantBinding_Password `protobuf:"bytes,3,opt,name=password,proto3" json:"password,omitempty"` // absent if only a certificate identifies the principal
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantBinding) Reset() {
+	*x = TenantBinding{}
+	mi := &file_kvorum_v1_record_proto_msgTypes[51]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantBinding) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantBinding) ProtoMessage() {}
+
+func (x *TenantBinding) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_record_proto_msgTypes[51]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantBinding.ProtoReflect.Descriptor instead.
+func (*TenantBinding) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{51}
+}
+
+func (x *TenantBinding) GetPrincipal() string {
+	if x != nil {
+		return x.Principal
+	}
+	return ""
+}
+
+func (x *TenantBinding) GetReadOnly() bool {
+	if x != nil {
+		return x.ReadOnly
+	}
+	return false
+}
+
+func (x *TenantBinding) GetPassword() *TenantBinding_Password {
+	if x != nil {
+		return x.Password
+	}
+	return nil
+}
+
+// Creates or changes a tenant, which is a private etcd. All tenant records need level 11.
+type TenantRecord struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Id              uint64                 `protobuf:"fixed64,1,opt,name=id,proto3" json:"id,omitempty"` // random; never 0
+	Name            string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Secret          []byte                 `protobuf:"bytes,3,opt,name=secret,proto3" json:"secret,omitempty"` // signs the tokens
+	State           TenantState            `protobuf:"varint,4,opt,name=state,proto3,enum=kvorum.v1.TenantState" json:"state,omitempty"`
+	MaxBytes        int64                  `protobuf:"varint,5,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
+	MaxHistoryBytes int64                  `protobuf:"varint,6,opt,name=max_history_bytes,json=maxHistoryBytes,proto3" json:"max_history_bytes,omitempty"`
+	MaxLeases       int64                  `protobuf:"varint,7,opt,name=max_leases,json=maxLeases,proto3" json:"max_leases,omitempty"`
+	Bindings        []*TenantBinding       `protobuf:"bytes,8,rep,name=bindings,proto3" json:"bindings,omitempty"`                                     // sorted by principal
+	Generation      uint64                 `protobuf:"varint,9,opt,name=generation,proto3" json:"generation,omitempty"`                                // of the cluster, at the creation or the last jump
+	BaseRevision    int64                  `protobuf:"varint,10,opt,name=base_revision,json=baseRevision,proto3" json:"base_revision,omitempty"`       // a jump adds the time to it
+	ImportId        uint64                 `protobuf:"fixed64,11,opt,name=import_id,json=importId,proto3" json:"import_id,omitempty"`                  // of the import in progress
+	ImportRevision  int64                  `protobuf:"varint,12,opt,name=import_revision,json=importRevision,proto3" json:"import_revision,omitempty"` // of the file that is being imported
+	Revision        int64                  `protobuf:"varint,13,opt,name=revision,proto3" json:"revision,omitempty"`
+	Compacted       int64                  `protobuf:"varint,14,opt,name=compacted,proto3" json:"compacted,omitempty"` // reads and watches below it are refused; -1 before the first compaction
+	Trimmed         int64                  `protobuf:"varint,15,opt,name=trimmed,proto3" json:"trimmed,omitempty"`     // the changes below it are dropped; at most `compacted`
+	Change          string                 `protobuf:"bytes,16,opt,name=change,proto3" json:"change,omitempty"`        // describes this record for the audit trail; not part of the state
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *TenantRecord) Reset() {
+	*x = TenantRecord{}
+	mi := &file_kvorum_v1_record_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantRecord) ProtoMessage() {}
+
+func (x *TenantRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_record_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantRecord.ProtoReflect.Descriptor instead.
+func (*TenantRecord) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *TenantRecord) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *TenantRecord) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *TenantRecord) GetSecret() []byte {
+	if x != nil {
+		return x.Secret
+	}
+	return nil
+}
+
+func (x *TenantRecord) GetState() TenantState {
+	if x != nil {
+		return x.State
+	}
+	return TenantState_TENANT_STATE_UNSPECIFIED
+}
+
+func (x *TenantRecord) GetMaxBytes() int64 {
+	if x != nil {
+		return x.MaxBytes
+	}
+	return 0
+}
+
+func (x *TenantRecord) GetMaxHistoryBytes() int64 {
+	if x != nil {
+		return x.MaxHistoryBytes
+	}
+	return 0
+}
+
+func (x *TenantRecord) GetMaxLeases() int64 {
+	if x != nil {
+		return x.MaxLeases
+	}
+	return 0
+}
+
+func (x *TenantRecord) GetBindings() []*TenantBinding {
+	if x != nil {
+		return x.Bindings
+	}
+	return nil
+}
+
+func (x *TenantRecord) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *TenantRecord) GetBaseRevision() int64 {
+	if x != nil {
+		return x.BaseRevision
+	}
+	return 0
+}
+
+func (x *TenantRecord) GetImportId() uint64 {
+	if x != nil {
+		return x.ImportId
+	}
+	return 0
+}
+
+func (x *TenantRecord) GetImportRevision() int64 {
+	if x != nil {
+		return x.ImportRevision
+	}
+	return 0
+}
+
+func (x *TenantRecord) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *TenantRecord) GetCompacted() int64 {
+	if x != nil {
+		return x.Compacted
+	}
+	return 0
+}
+
+func (x *TenantRecord) GetTrimmed() int64 {
+	if x != nil {
+		return x.Trimmed
+	}
+	return 0
+}
+
+func (x *TenantRecord) GetChange() string {
+	if x != nil {
+		return x.Change
+	}
+	return ""
+}
+
+// Removes a tenant that has no content.
+type RemoveTenantRecord struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	TenantId      uint64                 `protobuf:"fixed64,1,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemoveTenantRecord) Reset() {
+	*x = RemoveTenantRecord{}
+	mi := &file_kvorum_v1_record_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemoveTenantRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemoveTenantRecord) ProtoMessage() {}
+
+func (x *RemoveTenantRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_record_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemoveTenantRecord.ProtoReflect.Descriptor instead.
+func (*RemoveTenantRecord) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *RemoveTenantRecord) GetTenantId() uint64 {
+	if x != nil {
+		return x.TenantId
+	}
+	return 0
+}
+
+func (x *RemoveTenantRecord) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+// One revision of a tenant, or the end of one of its leases.
+type TenantRevisionRecord struct {
+	state         protoimpl.MessageState            `protogen:"open.v1"`
+	TenantId      uint64                            `protobuf:"fixed64,1,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
+	Revision      int64                             `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`                          // the resulting one, which is unchanged if a lease without keys ends
+	Operations    []*TenantRevisionRecord_Operation `protobuf:"bytes,3,rep,name=operations,proto3" json:"operations,omitempty"`                       // applied in order; a deletion proceeds in key order
+	EndedLease    int64                             `protobuf:"varint,4,opt,name=ended_lease,json=endedLease,proto3" json:"ended_lease,omitempty"`    // if not 0, this lease and its keys are removed
+	ChangeCount   int32                             `protobuf:"varint,5,opt,name=change_count,json=changeCount,proto3" json:"change_count,omitempty"` // the number of changed keys, which the replay checks
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantRevisionRecord) Reset() {
+	*x = TenantRevisionRecord{}
+	mi := &file_kvorum_v1_record_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantRevisionRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantRevisionRecord) ProtoMessage() {}
+
+func (x *TenantRevisionRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_record_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantRevisionRecord.ProtoReflect.Descriptor instead.
+func (*TenantRevisionRecord) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *TenantRevisionRecord) GetTenantId() uint64 {
+	if x != nil {
+		return x.TenantId
+	}
+	return 0
+}
+
+func (x *TenantRevisionRecord) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *TenantRevisionRecord) GetOperations() []*TenantRevisionRecord_Operation {
+	if x != nil {
+		return x.Operations
+	}
+	return nil
+}
+
+func (x *TenantRevisionRecord) GetEndedLease() int64 {
+	if x != nil {
+		return x.EndedLease
+	}
+	return 0
+}
+
+func (x *TenantRevisionRecord) GetChangeCount() int32 {
+	if x != nil {
+		return x.ChangeCount
+	}
+	return 0
+}
+
+// Grants a lease. Its deadline is soft state of the leader.
+type TenantLeaseRecord struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	TenantId      uint64                 `protobuf:"fixed64,1,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"` // not set inside another message
+	LeaseId       int64                  `protobuf:"varint,2,opt,name=lease_id,json=leaseId,proto3" json:"lease_id,omitempty"`
+	TtlSeconds    int64                  `protobuf:"varint,3,opt,name=ttl_seconds,json=ttlSeconds,proto3" json:"ttl_seconds,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantLeaseRecord) Reset() {
+	*x = TenantLeaseRecord{}
+	mi := &file_kvorum_v1_record_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantLeaseRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantLeaseRecord) ProtoMessage() {}
+
+func (x *TenantLeaseRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_record_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantLeaseRecord.ProtoReflect.Descriptor instead.
+func (*TenantLeaseRecord) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *TenantLeaseRecord) GetTenantId() uint64 {
+	if x != nil {
+		return x.TenantId
+	}
+	return 0
+}
+
+func (x *TenantLeaseRecord) GetLeaseId() int64 {
+	if x != nil {
+		return x.LeaseId
+	}
+	return 0
+}
+
+func (x *TenantLeaseRecord) GetTtlSeconds() int64 {
+	if x != nil {
+		return x.TtlSeconds
+	}
+	return 0
+}
+
+// Raises the bounds of a tenant's history. See TenantRecord.
+type TenantCompactionRecord struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	TenantId      uint64                 `protobuf:"fixed64,1,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
+	Compacted     int64                  `protobuf:"varint,2,opt,name=compacted,proto3" json:"compacted,omitempty"`
+	Trimmed       int64                  `protobuf:"varint,3,opt,name=trimmed,proto3" json:"trimmed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantCompactionRecord) Reset() {
+	*x = TenantCompactionRecord{}
+	mi := &file_kvorum_v1_record_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantCompactionRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantCompactionRecord) ProtoMessage() {}
+
+func (x *TenantCompactionRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_record_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantCompactionRecord.ProtoReflect.Descriptor instead.
+func (*TenantCompactionRecord) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{56}
+}
+
+func (x *TenantCompactionRecord) GetTenantId() uint64 {
+	if x != nil {
+		return x.TenantId
+	}
+	return 0
+}
+
+func (x *TenantCompactionRecord) GetCompacted() int64 {
+	if x != nil {
+		return x.Compacted
+	}
+	return 0
+}
+
+func (x *TenantCompactionRecord) GetTrimmed() int64 {
+	if x != nil {
+		return x.Trimmed
+	}
+	return 0
+}
+
+// One version of a tenant's key.
+type TenantKey struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Key            []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Value          []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	CreateRevision int64                  `protobuf:"varint,3,opt,name=create_revision,json=createRevision,proto3" json:"create_revision,omitempty"`
+	ModRevision    int64                  `protobuf:"varint,4,opt,name=mod_revision,json=modRevision,proto3" json:"mod_revision,omitempty"`
+	Version        int64                  `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"`
+	Lease          int64                  `protobuf:"varint,6,opt,name=lease,proto3" json:"lease,omitempty"`
+	// Only snapshots set these two.
+	Index         int32 `protobuf:"varint,7,opt,name=index,proto3" json:"index,omitempty"`                          // of the change that wrote this version, within its revision
+	InHistory     bool  `protobuf:"varint,8,opt,name=in_history,json=inHistory,proto3" json:"in_history,omitempty"` // that change is retained
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantKey) Reset() {
+	*x = TenantKey{}
+	mi := &file_kvorum_v1_record_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantKey) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantKey) ProtoMessage() {}
+
+func (x *TenantKey) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_record_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantKey.ProtoReflect.Descriptor instead.
+func (*TenantKey) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *TenantKey) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *TenantKey) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *TenantKey) GetCreateRevision() int64 {
+	if x != nil {
+		return x.CreateRevision
+	}
+	return 0
+}
+
+func (x *TenantKey) GetModRevision() int64 {
+	if x != nil {
+		return x.ModRevision
+	}
+	return 0
+}
+
+func (x *TenantKey) GetVersion() int64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *TenantKey) GetLease() int64 {
+	if x != nil {
+		return x.Lease
+	}
+	return 0
+}
+
+func (x *TenantKey) GetIndex() int32 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *TenantKey) GetInHistory() bool {
+	if x != nil {
+		return x.InHistory
+	}
+	return false
+}
+
+// Loads content without a revision, for snapshots and imports.
+type TenantContentRecord struct {
+	state         protoimpl.MessageState        `protogen:"open.v1"`
+	TenantId      uint64                        `protobuf:"fixed64,1,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
+	Leases        []*TenantLeaseRecord          `protobuf:"bytes,2,rep,name=leases,proto3" json:"leases,omitempty"`
+	Keys          []*TenantKey                  `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`
+	Changes       []*TenantContentRecord_Change `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantContentRecord) Reset() {
+	*x = TenantContentRecord{}
+	mi := &file_kvorum_v1_record_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantContentRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantContentRecord) ProtoMessage() {}
+
+func (x *TenantContentRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_record_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantContentRecord.ProtoReflect.Descriptor instead.
+func (*TenantContentRecord) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *TenantContentRecord) GetTenantId() uint64 {
+	if x != nil {
+		return x.TenantId
+	}
+	return 0
+}
+
+func (x *TenantContentRecord) GetLeases() []*TenantLeaseRecord {
+	if x != nil {
+		return x.Leases
+	}
+	return nil
+}
+
+func (x *TenantContentRecord) GetKeys() []*TenantKey {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *TenantContentRecord) GetChanges() []*TenantContentRecord_Change {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+// Removes part of the content of a tenant that does not serve: changes, then keys, then leases.
+type TenantPurgeRecord struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	TenantId      uint64                 `protobuf:"fixed64,1,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
+	Count         int32                  `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantPurgeRecord) Reset() {
+	*x = TenantPurgeRecord{}
+	mi := &file_kvorum_v1_record_proto_msgTypes[59]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantPurgeRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantPurgeRecord) ProtoMessage() {}
+
+func (x *TenantPurgeRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_record_proto_msgTypes[59]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantPurgeRecord.ProtoReflect.Descriptor instead.
+func (*TenantPurgeRecord) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{59}
+}
+
+func (x *TenantPurgeRecord) GetTenantId() uint64 {
+	if x != nil {
+		return x.TenantId
+	}
+	return 0
+}
+
+func (x *TenantPurgeRecord) GetCount() int32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+// The URL at which a controller serves etcd's API. These records end with the last tenant.
+type EtcdMemberRecord struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	NodeId        int32                  `protobuf:"varint,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	Url           string                 `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"` // empty if it no longer has the listener
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EtcdMemberRecord) Reset() {
+	*x = EtcdMemberRecord{}
+	mi := &file_kvorum_v1_record_proto_msgTypes[60]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EtcdMemberRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EtcdMemberRecord) ProtoMessage() {}
+
+func (x *EtcdMemberRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_record_proto_msgTypes[60]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EtcdMemberRecord.ProtoReflect.Descriptor instead.
+func (*EtcdMemberRecord) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{60}
+}
+
+func (x *EtcdMemberRecord) GetNodeId() int32 {
+	if x != nil {
+		return x.NodeId
+	}
+	return 0
+}
+
+func (x *EtcdMemberRecord) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+// The result of a forwarded write, from which the receiving member builds the response.
+type TenantOutcome struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The write's tag: the sender's process, the number of its batch, and the index in that batch.
+	Process  uint64 `protobuf:"fixed64,1,opt,name=process,proto3" json:"process,omitempty"`
+	Batch    int64  `protobuf:"varint,2,opt,name=batch,proto3" json:"batch,omitempty"`
+	Index    int32  `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`
+	Revision int64  `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"` // the tenant's, after the write
+	// In the order of execution: 1 or 0 for each transaction that succeeded or failed, and the number
+	// of keys for each deletion.
+	Steps         []int32 `protobuf:"varint,5,rep,packed,name=steps,proto3" json:"steps,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantOutcome) Reset() {
+	*x = TenantOutcome{}
+	mi := &file_kvorum_v1_record_proto_msgTypes[61]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantOutcome) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantOutcome) ProtoMessage() {}
+
+func (x *TenantOutcome) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_record_proto_msgTypes[61]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantOutcome.ProtoReflect.Descriptor instead.
+func (*TenantOutcome) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{61}
+}
+
+func (x *TenantOutcome) GetProcess() uint64 {
+	if x != nil {
+		return x.Process
+	}
+	return 0
+}
+
+func (x *TenantOutcome) GetBatch() int64 {
+	if x != nil {
+		return x.Batch
+	}
+	return 0
+}
+
+func (x *TenantOutcome) GetIndex() int32 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *TenantOutcome) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *TenantOutcome) GetSteps() []int32 {
+	if x != nil {
+		return x.Steps
+	}
+	return nil
+}
+
 // Removes the requests of one holder below `below_offset`, because the table is full. A snapshot
 // contains the last eviction of each holder.
 type ExpireRequestsRecord_Eviction struct {
@@ -5041,7 +6067,7 @@ type ExpireRequestsRecord_Eviction struct {
 
 func (x *ExpireRequestsRecord_Eviction) Reset() {
 	*x = ExpireRequestsRecord_Eviction{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[52]
+	mi := &file_kvorum_v1_record_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5053,7 +6079,7 @@ func (x *ExpireRequestsRecord_Eviction) String() string {
 func (*ExpireRequestsRecord_Eviction) ProtoMessage() {}
 
 func (x *ExpireRequestsRecord_Eviction) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[52]
+	mi := &file_kvorum_v1_record_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5102,7 +6128,7 @@ type ClaimsRecord_Grants struct {
 
 func (x *ClaimsRecord_Grants) Reset() {
 	*x = ClaimsRecord_Grants{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[53]
+	mi := &file_kvorum_v1_record_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5114,7 +6140,7 @@ func (x *ClaimsRecord_Grants) String() string {
 func (*ClaimsRecord_Grants) ProtoMessage() {}
 
 func (x *ClaimsRecord_Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[53]
+	mi := &file_kvorum_v1_record_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5171,7 +6197,7 @@ type KafkaHistoryRecord_Refusal struct {
 
 func (x *KafkaHistoryRecord_Refusal) Reset() {
 	*x = KafkaHistoryRecord_Refusal{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[54]
+	mi := &file_kvorum_v1_record_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5183,7 +6209,7 @@ func (x *KafkaHistoryRecord_Refusal) String() string {
 func (*KafkaHistoryRecord_Refusal) ProtoMessage() {}
 
 func (x *KafkaHistoryRecord_Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[54]
+	mi := &file_kvorum_v1_record_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5240,7 +6266,7 @@ type TopicPolicyRecord_ConfigRule struct {
 
 func (x *TopicPolicyRecord_ConfigRule) Reset() {
 	*x = TopicPolicyRecord_ConfigRule{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[55]
+	mi := &file_kvorum_v1_record_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5252,7 +6278,7 @@ func (x *TopicPolicyRecord_ConfigRule) String() string {
 func (*TopicPolicyRecord_ConfigRule) ProtoMessage() {}
 
 func (x *TopicPolicyRecord_ConfigRule) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[55]
+	mi := &file_kvorum_v1_record_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5306,7 +6332,7 @@ type StalledBrokersRecord_StalledBroker struct {
 
 func (x *StalledBrokersRecord_StalledBroker) Reset() {
 	*x = StalledBrokersRecord_StalledBroker{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[56]
+	mi := &file_kvorum_v1_record_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5318,7 +6344,7 @@ func (x *StalledBrokersRecord_StalledBroker) String() string {
 func (*StalledBrokersRecord_StalledBroker) ProtoMessage() {}
 
 func (x *StalledBrokersRecord_StalledBroker) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[56]
+	mi := &file_kvorum_v1_record_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5357,7 +6383,7 @@ type BalanceSettings_Topics struct {
 
 func (x *BalanceSettings_Topics) Reset() {
 	*x = BalanceSettings_Topics{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[57]
+	mi := &file_kvorum_v1_record_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5369,7 +6395,7 @@ func (x *BalanceSettings_Topics) String() string {
 func (*BalanceSettings_Topics) ProtoMessage() {}
 
 func (x *BalanceSettings_Topics) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[57]
+	mi := &file_kvorum_v1_record_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5402,7 +6428,7 @@ type BalanceRecord_Removal struct {
 
 func (x *BalanceRecord_Removal) Reset() {
 	*x = BalanceRecord_Removal{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[58]
+	mi := &file_kvorum_v1_record_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5414,7 +6440,7 @@ func (x *BalanceRecord_Removal) String() string {
 func (*BalanceRecord_Removal) ProtoMessage() {}
 
 func (x *BalanceRecord_Removal) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[58]
+	mi := &file_kvorum_v1_record_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5455,7 +6481,7 @@ type BalanceRecord_Factor struct {
 
 func (x *BalanceRecord_Factor) Reset() {
 	*x = BalanceRecord_Factor{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[59]
+	mi := &file_kvorum_v1_record_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5467,7 +6493,7 @@ func (x *BalanceRecord_Factor) String() string {
 func (*BalanceRecord_Factor) ProtoMessage() {}
 
 func (x *BalanceRecord_Factor) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[59]
+	mi := &file_kvorum_v1_record_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5528,7 +6554,7 @@ type BalanceRecord_Move struct {
 
 func (x *BalanceRecord_Move) Reset() {
 	*x = BalanceRecord_Move{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[60]
+	mi := &file_kvorum_v1_record_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5540,7 +6566,7 @@ func (x *BalanceRecord_Move) String() string {
 func (*BalanceRecord_Move) ProtoMessage() {}
 
 func (x *BalanceRecord_Move) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[60]
+	mi := &file_kvorum_v1_record_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5640,11 +6666,218 @@ func (x *BalanceRecord_Move) GetStarted() bool {
 	return false
 }
 
+// The keys of SCRAM-SHA-256 (RFC 7677), which the client derives from the password.
+type TenantBinding_Password struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Salt          []byte                 `protobuf:"bytes,1,opt,name=salt,proto3" json:"salt,omitempty"`                            // 8 to 255 bytes
+	Iterations    int32                  `protobuf:"varint,2,opt,name=iterations,proto3" json:"iterations,omitempty"`               // 4,096 to 16,384
+	StoredKey     []byte                 `protobuf:"bytes,3,opt,name=stored_key,json=storedKey,proto3" json:"stored_key,omitempty"` // 32 bytes
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantBinding_Password) Reset() {
+	*x = TenantBinding_Password{}
+	mi := &file_kvorum_v1_record_proto_msgTypes[72]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantBinding_Password) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantBinding_Password) ProtoMessage() {}
+
+func (x *TenantBinding_Password) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_record_proto_msgTypes[72]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantBinding_Password.ProtoReflect.Descriptor instead.
+func (*TenantBinding_Password) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{51, 0}
+}
+
+func (x *TenantBinding_Password) GetSalt() []byte {
+	if x != nil {
+		return x.Salt
+	}
+	return nil
+}
+
+func (x *TenantBinding_Password) GetIterations() int32 {
+	if x != nil {
+		return x.Iterations
+	}
+	return 0
+}
+
+func (x *TenantBinding_Password) GetStoredKey() []byte {
+	if x != nil {
+		return x.StoredKey
+	}
+	return nil
+}
+
+type TenantRevisionRecord_Operation struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Key        []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Value      []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	Lease      int64                  `protobuf:"varint,3,opt,name=lease,proto3" json:"lease,omitempty"`
+	IsDeletion bool                   `protobuf:"varint,4,opt,name=is_deletion,json=isDeletion,proto3" json:"is_deletion,omitempty"`
+	// The end of the deleted range, as in etcd: empty for one key, and "\0" for no bound.
+	RangeEnd      []byte `protobuf:"bytes,5,opt,name=range_end,json=rangeEnd,proto3" json:"range_end,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantRevisionRecord_Operation) Reset() {
+	*x = TenantRevisionRecord_Operation{}
+	mi := &file_kvorum_v1_record_proto_msgTypes[73]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantRevisionRecord_Operation) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantRevisionRecord_Operation) ProtoMessage() {}
+
+func (x *TenantRevisionRecord_Operation) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_record_proto_msgTypes[73]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantRevisionRecord_Operation.ProtoReflect.Descriptor instead.
+func (*TenantRevisionRecord_Operation) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{54, 0}
+}
+
+func (x *TenantRevisionRecord_Operation) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *TenantRevisionRecord_Operation) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *TenantRevisionRecord_Operation) GetLease() int64 {
+	if x != nil {
+		return x.Lease
+	}
+	return 0
+}
+
+func (x *TenantRevisionRecord_Operation) GetIsDeletion() bool {
+	if x != nil {
+		return x.IsDeletion
+	}
+	return false
+}
+
+func (x *TenantRevisionRecord_Operation) GetRangeEnd() []byte {
+	if x != nil {
+		return x.RangeEnd
+	}
+	return nil
+}
+
+// A retained change that replaced or deleted a version. Snapshots list the newest first.
+type TenantContentRecord_Change struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Revision      int64                  `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	Index         int32                  `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
+	Before        *TenantKey             `protobuf:"bytes,3,opt,name=before,proto3" json:"before,omitempty"`
+	IsDeletion    bool                   `protobuf:"varint,4,opt,name=is_deletion,json=isDeletion,proto3" json:"is_deletion,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantContentRecord_Change) Reset() {
+	*x = TenantContentRecord_Change{}
+	mi := &file_kvorum_v1_record_proto_msgTypes[74]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantContentRecord_Change) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantContentRecord_Change) ProtoMessage() {}
+
+func (x *TenantContentRecord_Change) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_record_proto_msgTypes[74]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantContentRecord_Change.ProtoReflect.Descriptor instead.
+func (*TenantContentRecord_Change) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{58, 0}
+}
+
+func (x *TenantContentRecord_Change) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *TenantContentRecord_Change) GetIndex() int32 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *TenantContentRecord_Change) GetBefore() *TenantKey {
+	if x != nil {
+		return x.Before
+	}
+	return nil
+}
+
+func (x *TenantContentRecord_Change) GetIsDeletion() bool {
+	if x != nil {
+		return x.IsDeletion
+	}
+	return false
+}
+
 var File_kvorum_v1_record_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\n" +
-	"\x16kvorum/v1/record.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/common.proto\"\xe5\x16\n" +
+	"\x16kvorum/v1/record.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/common.proto\"\x8b\x1b\n" +
 	"\x0eMetadataRecord\x12,\n" +
 	"\x05no_op\x18\x01 \x01(\v2\x15.kvorum.v1.NoOpRecordH\x00R\x04noOp\x12J\n" +
 	"\x0fregister_broker\x18\x02 \x01(\v2\x1f.kvorum.v1.RegisterBrokerRecordH\x00R\x0eregisterBroker\x12P\n" +
@@ -5688,7 +6921,16 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\x06claims\x18M \x01(\v2\x17.kvorum.v1.ClaimsRecordH\x00R\x06claims\x12M\n" +
 	"\x10claim_generation\x18N \x01(\v2 .kvorum.v1.ClaimGenerationRecordH\x00R\x0fclaimGeneration\x12A\n" +
 	"\fexpiry_clock\x18O \x01(\v2\x1c.kvorum.v1.ExpiryClockRecordH\x00R\vexpiryClock\x12A\n" +
-	"\fentry_limits\x18P \x01(\v2\x1c.kvorum.v1.EntryLimitsRecordH\x00R\ventryLimitsB\b\n" +
+	"\fentry_limits\x18P \x01(\v2\x1c.kvorum.v1.EntryLimitsRecordH\x00R\ventryLimits\x121\n" +
+	"\x06tenant\x18Q \x01(\v2\x17.kvorum.v1.TenantRecordH\x00R\x06tenant\x12D\n" +
+	"\rremove_tenant\x18R \x01(\v2\x1d.kvorum.v1.RemoveTenantRecordH\x00R\fremoveTenant\x12J\n" +
+	"\x0ftenant_revision\x18S \x01(\v2\x1f.kvorum.v1.TenantRevisionRecordH\x00R\x0etenantRevision\x12A\n" +
+	"\ftenant_lease\x18T \x01(\v2\x1c.kvorum.v1.TenantLeaseRecordH\x00R\vtenantLease\x12P\n" +
+	"\x11tenant_compaction\x18U \x01(\v2!.kvorum.v1.TenantCompactionRecordH\x00R\x10tenantCompaction\x12G\n" +
+	"\x0etenant_content\x18V \x01(\v2\x1e.kvorum.v1.TenantContentRecordH\x00R\rtenantContent\x12A\n" +
+	"\ftenant_purge\x18W \x01(\v2\x1c.kvorum.v1.TenantPurgeRecordH\x00R\vtenantPurge\x12>\n" +
+	"\vetcd_member\x18X \x01(\v2\x1b.kvorum.v1.EtcdMemberRecordH\x00R\n" +
+	"etcdMemberB\b\n" +
 	"\x06record\"\x8d\x01\n" +
 	"\x12RecordBatchPayload\x123\n" +
 	"\arecords\x18\x0f \x03(\v2\x19.kvorum.v1.MetadataRecordR\arecords\x12B\n" +
@@ -5902,11 +7144,12 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\bEviction\x12\x16\n" +
 	"\x06holder\x18\x01 \x01(\x06R\x06holder\x12!\n" +
 	"\fbelow_offset\x18\x02 \x01(\x03R\vbelowOffset\x12!\n" +
-	"\fcompleted_ms\x18\x03 \x01(\x03R\vcompletedMs\"c\n" +
+	"\fcompleted_ms\x18\x03 \x01(\x03R\vcompletedMs\"\x97\x01\n" +
 	"\x11WriteReasonRecord\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12\x18\n" +
-	"\aaddress\x18\x03 \x01(\tR\aaddress\"\x98\x02\n" +
+	"\aaddress\x18\x03 \x01(\tR\aaddress\x122\n" +
+	"\aoutcome\x18\x04 \x01(\v2\x18.kvorum.v1.TenantOutcomeR\aoutcome\"\x98\x02\n" +
 	"\rSessionRecord\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\x01 \x01(\tR\tsessionId\x12\x15\n" +
@@ -6081,7 +7324,100 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\x05heals\x18\n" +
 	" \x01(\bR\x05heals\x12%\n" +
 	"\x0erequested_rate\x18\v \x01(\x03R\rrequestedRate\x12\x18\n" +
-	"\astarted\x18\f \x01(\bR\astarted*`\n" +
+	"\astarted\x18\f \x01(\bR\astarted\"\xe8\x01\n" +
+	"\rTenantBinding\x12\x1c\n" +
+	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x1b\n" +
+	"\tread_only\x18\x02 \x01(\bR\breadOnly\x12=\n" +
+	"\bpassword\x18\x03 \x01(\v2!.kvorum.v1.TenantBinding.PasswordR\bpassword\x1a]\n" +
+	"\bPassword\x12\x12\n" +
+	"\x04salt\x18\x01 \x01(\fR\x04salt\x12\x1e\n" +
+	"\n" +
+	"iterations\x18\x02 \x01(\x05R\n" +
+	"iterations\x12\x1d\n" +
+	"\n" +
+	"stored_key\x18\x03 \x01(\fR\tstoredKey\"\x8d\x04\n" +
+	"\fTenantRecord\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
+	"\x06secret\x18\x03 \x01(\fR\x06secret\x12,\n" +
+	"\x05state\x18\x04 \x01(\x0e2\x16.kvorum.v1.TenantStateR\x05state\x12\x1b\n" +
+	"\tmax_bytes\x18\x05 \x01(\x03R\bmaxBytes\x12*\n" +
+	"\x11max_history_bytes\x18\x06 \x01(\x03R\x0fmaxHistoryBytes\x12\x1d\n" +
+	"\n" +
+	"max_leases\x18\a \x01(\x03R\tmaxLeases\x124\n" +
+	"\bbindings\x18\b \x03(\v2\x18.kvorum.v1.TenantBindingR\bbindings\x12\x1e\n" +
+	"\n" +
+	"generation\x18\t \x01(\x04R\n" +
+	"generation\x12#\n" +
+	"\rbase_revision\x18\n" +
+	" \x01(\x03R\fbaseRevision\x12\x1b\n" +
+	"\timport_id\x18\v \x01(\x06R\bimportId\x12'\n" +
+	"\x0fimport_revision\x18\f \x01(\x03R\x0eimportRevision\x12\x1a\n" +
+	"\brevision\x18\r \x01(\x03R\brevision\x12\x1c\n" +
+	"\tcompacted\x18\x0e \x01(\x03R\tcompacted\x12\x18\n" +
+	"\atrimmed\x18\x0f \x01(\x03R\atrimmed\x12\x16\n" +
+	"\x06change\x18\x10 \x01(\tR\x06change\"E\n" +
+	"\x12RemoveTenantRecord\x12\x1b\n" +
+	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"\xe8\x02\n" +
+	"\x14TenantRevisionRecord\x12\x1b\n" +
+	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\x03R\brevision\x12I\n" +
+	"\n" +
+	"operations\x18\x03 \x03(\v2).kvorum.v1.TenantRevisionRecord.OperationR\n" +
+	"operations\x12\x1f\n" +
+	"\vended_lease\x18\x04 \x01(\x03R\n" +
+	"endedLease\x12!\n" +
+	"\fchange_count\x18\x05 \x01(\x05R\vchangeCount\x1a\x87\x01\n" +
+	"\tOperation\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\x12\x14\n" +
+	"\x05lease\x18\x03 \x01(\x03R\x05lease\x12\x1f\n" +
+	"\vis_deletion\x18\x04 \x01(\bR\n" +
+	"isDeletion\x12\x1b\n" +
+	"\trange_end\x18\x05 \x01(\fR\brangeEnd\"l\n" +
+	"\x11TenantLeaseRecord\x12\x1b\n" +
+	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x12\x19\n" +
+	"\blease_id\x18\x02 \x01(\x03R\aleaseId\x12\x1f\n" +
+	"\vttl_seconds\x18\x03 \x01(\x03R\n" +
+	"ttlSeconds\"m\n" +
+	"\x16TenantCompactionRecord\x12\x1b\n" +
+	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x12\x1c\n" +
+	"\tcompacted\x18\x02 \x01(\x03R\tcompacted\x12\x18\n" +
+	"\atrimmed\x18\x03 \x01(\x03R\atrimmed\"\xe4\x01\n" +
+	"\tTenantKey\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\x12'\n" +
+	"\x0fcreate_revision\x18\x03 \x01(\x03R\x0ecreateRevision\x12!\n" +
+	"\fmod_revision\x18\x04 \x01(\x03R\vmodRevision\x12\x18\n" +
+	"\aversion\x18\x05 \x01(\x03R\aversion\x12\x14\n" +
+	"\x05lease\x18\x06 \x01(\x03R\x05lease\x12\x14\n" +
+	"\x05index\x18\a \x01(\x05R\x05index\x12\x1d\n" +
+	"\n" +
+	"in_history\x18\b \x01(\bR\tinHistory\"\xdf\x02\n" +
+	"\x13TenantContentRecord\x12\x1b\n" +
+	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x124\n" +
+	"\x06leases\x18\x02 \x03(\v2\x1c.kvorum.v1.TenantLeaseRecordR\x06leases\x12(\n" +
+	"\x04keys\x18\x03 \x03(\v2\x14.kvorum.v1.TenantKeyR\x04keys\x12?\n" +
+	"\achanges\x18\x04 \x03(\v2%.kvorum.v1.TenantContentRecord.ChangeR\achanges\x1a\x89\x01\n" +
+	"\x06Change\x12\x1a\n" +
+	"\brevision\x18\x01 \x01(\x03R\brevision\x12\x14\n" +
+	"\x05index\x18\x02 \x01(\x05R\x05index\x12,\n" +
+	"\x06before\x18\x03 \x01(\v2\x14.kvorum.v1.TenantKeyR\x06before\x12\x1f\n" +
+	"\vis_deletion\x18\x04 \x01(\bR\n" +
+	"isDeletion\"F\n" +
+	"\x11TenantPurgeRecord\x12\x1b\n" +
+	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x12\x14\n" +
+	"\x05count\x18\x02 \x01(\x05R\x05count\"=\n" +
+	"\x10EtcdMemberRecord\x12\x17\n" +
+	"\anode_id\x18\x01 \x01(\x05R\x06nodeId\x12\x10\n" +
+	"\x03url\x18\x02 \x01(\tR\x03url\"\x87\x01\n" +
+	"\rTenantOutcome\x12\x18\n" +
+	"\aprocess\x18\x01 \x01(\x06R\aprocess\x12\x14\n" +
+	"\x05batch\x18\x02 \x01(\x03R\x05batch\x12\x14\n" +
+	"\x05index\x18\x03 \x01(\x05R\x05index\x12\x1a\n" +
+	"\brevision\x18\x04 \x01(\x03R\brevision\x12\x14\n" +
+	"\x05steps\x18\x05 \x03(\x05R\x05steps*`\n" +
 	"\x13LeaderRecoveryState\x12#\n" +
 	"\x1fLEADER_RECOVERY_STATE_RECOVERED\x10\x00\x12$\n" +
 	" LEADER_RECOVERY_STATE_RECOVERING\x10\x01*\xc4\x01\n" +
@@ -6138,7 +7474,13 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\x0eScramMechanism\x12\x1f\n" +
 	"\x1bSCRAM_MECHANISM_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17SCRAM_MECHANISM_SHA_256\x10\x01\x12\x1b\n" +
-	"\x17SCRAM_MECHANISM_SHA_512\x10\x02B3\n" +
+	"\x17SCRAM_MECHANISM_SHA_512\x10\x02*\x97\x01\n" +
+	"\vTenantState\x12\x1c\n" +
+	"\x18TENANT_STATE_UNSPECIFIED\x10\x00\x12\x18\n" +
+	"\x14TENANT_STATE_SERVING\x10\x01\x12\x19\n" +
+	"\x15TENANT_STATE_CLEARING\x10\x02\x12\x1a\n" +
+	"\x16TENANT_STATE_IMPORTING\x10\x03\x12\x19\n" +
+	"\x15TENANT_STATE_DELETING\x10\x04B3\n" +
 	"\tkvorum.v1B\x06RecordZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
 var (
@@ -6153,8 +7495,8 @@ func file_kvorum_v1_record_proto_rawDescGZIP() []byte {
 	return file_kvorum_v1_record_proto_rawDescData
 }
 
-var file_kvorum_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
-var file_kvorum_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 61)
+var file_kvorum_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
+var file_kvorum_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 75)
 var file_kvorum_v1_record_proto_goTypes = []any{
 	(LeaderRecoveryState)(0),                   // 0: kvorum.v1.LeaderRecoveryState
 	(ConfigResourceType)(0),                    // 1: kvorum.v1.ConfigResourceType
@@ -6164,163 +7506,195 @@ var file_kvorum_v1_record_proto_goTypes = []any{
 	(AclOperation)(0),                          // 5: kvorum.v1.AclOperation
 	(AclPermission)(0),                         // 6: kvorum.v1.AclPermission
 	(ScramMechanism)(0),                        // 7: kvorum.v1.ScramMechanism
-	(PartitionChangeRecord_Field)(0),           // 8: kvorum.v1.PartitionChangeRecord.Field
-	(EntryLimitsRecord_Scope)(0),               // 9: kvorum.v1.EntryLimitsRecord.Scope
-	(BalanceOutcome_Result)(0),                 // 10: kvorum.v1.BalanceOutcome.Result
-	(*MetadataRecord)(nil),                     // 11: kvorum.v1.MetadataRecord
-	(*RecordBatchPayload)(nil),                 // 12: kvorum.v1.RecordBatchPayload
-	(*NoOpRecord)(nil),                         // 13: kvorum.v1.NoOpRecord
-	(*LogDirList)(nil),                         // 14: kvorum.v1.LogDirList
-	(*RegisterBrokerRecord)(nil),               // 15: kvorum.v1.RegisterBrokerRecord
-	(*UnregisterBrokerRecord)(nil),             // 16: kvorum.v1.UnregisterBrokerRecord
-	(*BrokerRegistrationChangeRecord)(nil),     // 17: kvorum.v1.BrokerRegistrationChangeRecord
-	(*TopicRecord)(nil),                        // 18: kvorum.v1.TopicRecord
-	(*RemoveTopicRecord)(nil),                  // 19: kvorum.v1.RemoveTopicRecord
-	(*PartitionRecord)(nil),                    // 20: kvorum.v1.PartitionRecord
-	(*PartitionChangeRecord)(nil),              // 21: kvorum.v1.PartitionChangeRecord
-	(*EntryRecord)(nil),                        // 22: kvorum.v1.EntryRecord
-	(*RemoveEntryRecord)(nil),                  // 23: kvorum.v1.RemoveEntryRecord
-	(*ExpiryClockRecord)(nil),                  // 24: kvorum.v1.ExpiryClockRecord
-	(*EntryLimitsRecord)(nil),                  // 25: kvorum.v1.EntryLimitsRecord
-	(*ConfigRecord)(nil),                       // 26: kvorum.v1.ConfigRecord
-	(*RemoveConfigRecord)(nil),                 // 27: kvorum.v1.RemoveConfigRecord
-	(*QuotaEntity)(nil),                        // 28: kvorum.v1.QuotaEntity
-	(*ClientQuotaRecord)(nil),                  // 29: kvorum.v1.ClientQuotaRecord
-	(*RemoveClientQuotaRecord)(nil),            // 30: kvorum.v1.RemoveClientQuotaRecord
-	(*AclBinding)(nil),                         // 31: kvorum.v1.AclBinding
-	(*AccessControlEntryRecord)(nil),           // 32: kvorum.v1.AccessControlEntryRecord
-	(*RemoveAccessControlEntryRecord)(nil),     // 33: kvorum.v1.RemoveAccessControlEntryRecord
-	(*BlockRecord)(nil),                        // 34: kvorum.v1.BlockRecord
-	(*RemoveBlockRecord)(nil),                  // 35: kvorum.v1.RemoveBlockRecord
-	(*UserScramCredentialRecord)(nil),          // 36: kvorum.v1.UserScramCredentialRecord
-	(*RemoveUserScramCredentialRecord)(nil),    // 37: kvorum.v1.RemoveUserScramCredentialRecord
-	(*FeatureLevelRecord)(nil),                 // 38: kvorum.v1.FeatureLevelRecord
-	(*ProducerIdsRecord)(nil),                  // 39: kvorum.v1.ProducerIdsRecord
-	(*CompletedRequestRecord)(nil),             // 40: kvorum.v1.CompletedRequestRecord
-	(*StoredError)(nil),                        // 41: kvorum.v1.StoredError
-	(*ExpireRequestsRecord)(nil),               // 42: kvorum.v1.ExpireRequestsRecord
-	(*WriteReasonRecord)(nil),                  // 43: kvorum.v1.WriteReasonRecord
-	(*SessionRecord)(nil),                      // 44: kvorum.v1.SessionRecord
-	(*RemoveSessionRecord)(nil),                // 45: kvorum.v1.RemoveSessionRecord
-	(*LockNumberRecord)(nil),                   // 46: kvorum.v1.LockNumberRecord
-	(*LeaseRecord)(nil),                        // 47: kvorum.v1.LeaseRecord
-	(*RemoveLeaseRecord)(nil),                  // 48: kvorum.v1.RemoveLeaseRecord
-	(*ClaimsRecord)(nil),                       // 49: kvorum.v1.ClaimsRecord
-	(*ClaimGenerationRecord)(nil),              // 50: kvorum.v1.ClaimGenerationRecord
-	(*KafkaClusterRecord)(nil),                 // 51: kvorum.v1.KafkaClusterRecord
-	(*KafkaHistoryRecord)(nil),                 // 52: kvorum.v1.KafkaHistoryRecord
-	(*KafkaVoter)(nil),                         // 53: kvorum.v1.KafkaVoter
-	(*KafkaQuorumRecord)(nil),                  // 54: kvorum.v1.KafkaQuorumRecord
-	(*TopicPolicyRecord)(nil),                  // 55: kvorum.v1.TopicPolicyRecord
-	(*RemoveTopicPolicyRecord)(nil),            // 56: kvorum.v1.RemoveTopicPolicyRecord
-	(*StalledBrokersRecord)(nil),               // 57: kvorum.v1.StalledBrokersRecord
-	(*BalanceConsent)(nil),                     // 58: kvorum.v1.BalanceConsent
-	(*BalanceSettings)(nil),                    // 59: kvorum.v1.BalanceSettings
-	(*BalanceOutcome)(nil),                     // 60: kvorum.v1.BalanceOutcome
-	(*BalanceRecord)(nil),                      // 61: kvorum.v1.BalanceRecord
-	nil,                                        // 62: kvorum.v1.StoredError.FactsEntry
-	(*ExpireRequestsRecord_Eviction)(nil),      // 63: kvorum.v1.ExpireRequestsRecord.Eviction
-	(*ClaimsRecord_Grants)(nil),                // 64: kvorum.v1.ClaimsRecord.Grants
-	(*KafkaHistoryRecord_Refusal)(nil),         // 65: kvorum.v1.KafkaHistoryRecord.Refusal
-	(*TopicPolicyRecord_ConfigRule)(nil),       // 66: kvorum.v1.TopicPolicyRecord.ConfigRule
-	(*StalledBrokersRecord_StalledBroker)(nil), // 67: kvorum.v1.StalledBrokersRecord.StalledBroker
-	(*BalanceSettings_Topics)(nil),             // 68: kvorum.v1.BalanceSettings.Topics
-	(*BalanceRecord_Removal)(nil),              // 69: kvorum.v1.BalanceRecord.Removal
-	(*BalanceRecord_Factor)(nil),               // 70: kvorum.v1.BalanceRecord.Factor
-	(*BalanceRecord_Move)(nil),                 // 71: kvorum.v1.BalanceRecord.Move
-	(*Endpoint)(nil),                           // 72: kvorum.v1.Endpoint
-	(*SupportedFeature)(nil),                   // 73: kvorum.v1.SupportedFeature
-	(*EntryOwner)(nil),                         // 74: kvorum.v1.EntryOwner
-	(*EpochSpan)(nil),                          // 75: kvorum.v1.EpochSpan
+	(TenantState)(0),                           // 8: kvorum.v1.TenantState
+	(PartitionChangeRecord_Field)(0),           // 9: kvorum.v1.PartitionChangeRecord.Field
+	(EntryLimitsRecord_Scope)(0),               // 10: kvorum.v1.EntryLimitsRecord.Scope
+	(BalanceOutcome_Result)(0),                 // 11: kvorum.v1.BalanceOutcome.Result
+	(*MetadataRecord)(nil),                     // 12: kvorum.v1.MetadataRecord
+	(*RecordBatchPayload)(nil),                 // 13: kvorum.v1.RecordBatchPayload
+	(*NoOpRecord)(nil),                         // 14: kvorum.v1.NoOpRecord
+	(*LogDirList)(nil),                         // 15: kvorum.v1.LogDirList
+	(*RegisterBrokerRecord)(nil),               // 16: kvorum.v1.RegisterBrokerRecord
+	(*UnregisterBrokerRecord)(nil),             // 17: kvorum.v1.UnregisterBrokerRecord
+	(*BrokerRegistrationChangeRecord)(nil),     // 18: kvorum.v1.BrokerRegistrationChangeRecord
+	(*TopicRecord)(nil),                        // 19: kvorum.v1.TopicRecord
+	(*RemoveTopicRecord)(nil),                  // 20: kvorum.v1.RemoveTopicRecord
+	(*PartitionRecord)(nil),                    // 21: kvorum.v1.PartitionRecord
+	(*PartitionChangeRecord)(nil),              // 22: kvorum.v1.PartitionChangeRecord
+	(*EntryRecord)(nil),                        // 23: kvorum.v1.EntryRecord
+	(*RemoveEntryRecord)(nil),                  // 24: kvorum.v1.RemoveEntryRecord
+	(*ExpiryClockRecord)(nil),                  // 25: kvorum.v1.ExpiryClockRecord
+	(*EntryLimitsRecord)(nil),                  // 26: kvorum.v1.EntryLimitsRecord
+	(*ConfigRecord)(nil),                       // 27: kvorum.v1.ConfigRecord
+	(*RemoveConfigRecord)(nil),                 // 28: kvorum.v1.RemoveConfigRecord
+	(*QuotaEntity)(nil),                        // 29: kvorum.v1.QuotaEntity
+	(*ClientQuotaRecord)(nil),                  // 30: kvorum.v1.ClientQuotaRecord
+	(*RemoveClientQuotaRecord)(nil),            // 31: kvorum.v1.RemoveClientQuotaRecord
+	(*AclBinding)(nil),                         // 32: kvorum.v1.AclBinding
+	(*AccessControlEntryRecord)(nil),           // 33: kvorum.v1.AccessControlEntryRecord
+	(*RemoveAccessControlEntryRecord)(nil),     // 34: kvorum.v1.RemoveAccessControlEntryRecord
+	(*BlockRecord)(nil),                        // 35: kvorum.v1.BlockRecord
+	(*RemoveBlockRecord)(nil),                  // 36: kvorum.v1.RemoveBlockRecord
+	(*UserScramCredentialRecord)(nil),          // 37: kvorum.v1.UserScramCredentialRecord
+	(*RemoveUserScramCredentialRecord)(nil),    // 38: kvorum.v1.RemoveUserScramCredentialRecord
+	(*FeatureLevelRecord)(nil),                 // 39: kvorum.v1.FeatureLevelRecord
+	(*ProducerIdsRecord)(nil),                  // 40: kvorum.v1.ProducerIdsRecord
+	(*CompletedRequestRecord)(nil),             // 41: kvorum.v1.CompletedRequestRecord
+	(*StoredError)(nil),                        // 42: kvorum.v1.StoredError
+	(*ExpireRequestsRecord)(nil),               // 43: kvorum.v1.ExpireRequestsRecord
+	(*WriteReasonRecord)(nil),                  // 44: kvorum.v1.WriteReasonRecord
+	(*SessionRecord)(nil),                      // 45: kvorum.v1.SessionRecord
+	(*RemoveSessionRecord)(nil),                // 46: kvorum.v1.RemoveSessionRecord
+	(*LockNumberRecord)(nil),                   // 47: kvorum.v1.LockNumberRecord
+	(*LeaseRecord)(nil),                        // 48: kvorum.v1.LeaseRecord
+	(*RemoveLeaseRecord)(nil),                  // 49: kvorum.v1.RemoveLeaseRecord
+	(*ClaimsRecord)(nil),                       // 50: kvorum.v1.ClaimsRecord
+	(*ClaimGenerationRecord)(nil),              // 51: kvorum.v1.ClaimGenerationRecord
+	(*KafkaClusterRecord)(nil),                 // 52: kvorum.v1.KafkaClusterRecord
+	(*KafkaHistoryRecord)(nil),                 // 53: kvorum.v1.KafkaHistoryRecord
+	(*KafkaVoter)(nil),                         // 54: kvorum.v1.KafkaVoter
+	(*KafkaQuorumRecord)(nil),                  // 55: kvorum.v1.KafkaQuorumRecord
+	(*TopicPolicyRecord)(nil),                  // 56: kvorum.v1.TopicPolicyRecord
+	(*RemoveTopicPolicyRecord)(nil),            // 57: kvorum.v1.RemoveTopicPolicyRecord
+	(*StalledBrokersRecord)(nil),               // 58: kvorum.v1.StalledBrokersRecord
+	(*BalanceConsent)(nil),                     // 59: kvorum.v1.BalanceConsent
+	(*BalanceSettings)(nil),                    // 60: kvorum.v1.BalanceSettings
+	(*BalanceOutcome)(nil),                     // 61: kvorum.v1.BalanceOutcome
+	(*BalanceRecord)(nil),                      // 62: kvorum.v1.BalanceRecord
+	(*TenantBinding)(nil),                      // 63: kvorum.v1.TenantBinding
+	(*TenantRecord)(nil),                       // 64: kvorum.v1.TenantRecord
+	(*RemoveTenantRecord)(nil),                 // 65: kvorum.v1.RemoveTenantRecord
+	(*TenantRevisionRecord)(nil),               // 66: kvorum.v1.TenantRevisionRecord
+	(*TenantLeaseRecord)(nil),                  // 67: kvorum.v1.TenantLeaseRecord
+	(*TenantCompactionRecord)(nil),             // 68: kvorum.v1.TenantCompactionRecord
+	(*TenantKey)(nil),                          // 69: kvorum.v1.TenantKey
+	(*TenantContentRecord)(nil),                // 70: kvorum.v1.TenantContentRecord
+	(*TenantPurgeRecord)(nil),                  // 71: kvorum.v1.TenantPurgeRecord
+	(*EtcdMemberRecord)(nil),                   // 72: kvorum.v1.EtcdMemberRecord
+	(*TenantOutcome)(nil),                      // 73: kvorum.v1.TenantOutcome
+	nil,                                        // 74: kvorum.v1.StoredError.FactsEntry
+	(*ExpireRequestsRecord_Eviction)(nil),      // 75: kvorum.v1.ExpireRequestsRecord.Eviction
+	(*ClaimsRecord_Grants)(nil),                // 76: kvorum.v1.ClaimsRecord.Grants
+	(*KafkaHistoryRecord_Refusal)(nil),         // 77: kvorum.v1.KafkaHistoryRecord.Refusal
+	(*TopicPolicyRecord_ConfigRule)(nil),       // 78: kvorum.v1.TopicPolicyRecord.ConfigRule
+	(*StalledBrokersRecord_StalledBroker)(nil), // 79: kvorum.v1.StalledBrokersRecord.StalledBroker
+	(*BalanceSettings_Topics)(nil),             // 80: kvorum.v1.BalanceSettings.Topics
+	(*BalanceRecord_Removal)(nil),              // 81: kvorum.v1.BalanceRecord.Removal
+	(*BalanceRecord_Factor)(nil),               // 82: kvorum.v1.BalanceRecord.Factor
+	(*BalanceRecord_Move)(nil),                 // 83: kvorum.v1.BalanceRecord.Move
+	(*TenantBinding_Password)(nil),             // 84: kvorum.v1.TenantBinding.Password
+	(*TenantRevisionRecord_Operation)(nil),     // 85: kvorum.v1.TenantRevisionRecord.Operation
+	(*TenantContentRecord_Change)(nil),         // 86: kvorum.v1.TenantContentRecord.Change
+	(*Endpoint)(nil),                           // 87: kvorum.v1.Endpoint
+	(*SupportedFeature)(nil),                   // 88: kvorum.v1.SupportedFeature
+	(*EntryOwner)(nil),                         // 89: kvorum.v1.EntryOwner
+	(*EpochSpan)(nil),                          // 90: kvorum.v1.EpochSpan
 }
 var file_kvorum_v1_record_proto_depIdxs = []int32{
-	13, // 0: kvorum.v1.MetadataRecord.no_op:type_name -> kvorum.v1.NoOpRecord
-	15, // 1: kvorum.v1.MetadataRecord.register_broker:type_name -> kvorum.v1.RegisterBrokerRecord
-	16, // 2: kvorum.v1.MetadataRecord.unregister_broker:type_name -> kvorum.v1.UnregisterBrokerRecord
-	17, // 3: kvorum.v1.MetadataRecord.broker_registration_change:type_name -> kvorum.v1.BrokerRegistrationChangeRecord
-	18, // 4: kvorum.v1.MetadataRecord.topic:type_name -> kvorum.v1.TopicRecord
-	19, // 5: kvorum.v1.MetadataRecord.remove_topic:type_name -> kvorum.v1.RemoveTopicRecord
-	20, // 6: kvorum.v1.MetadataRecord.partition:type_name -> kvorum.v1.PartitionRecord
-	21, // 7: kvorum.v1.MetadataRecord.partition_change:type_name -> kvorum.v1.PartitionChangeRecord
-	22, // 8: kvorum.v1.MetadataRecord.entry:type_name -> kvorum.v1.EntryRecord
-	23, // 9: kvorum.v1.MetadataRecord.remove_entry:type_name -> kvorum.v1.RemoveEntryRecord
-	26, // 10: kvorum.v1.MetadataRecord.config:type_name -> kvorum.v1.ConfigRecord
-	27, // 11: kvorum.v1.MetadataRecord.remove_config:type_name -> kvorum.v1.RemoveConfigRecord
-	29, // 12: kvorum.v1.MetadataRecord.client_quota:type_name -> kvorum.v1.ClientQuotaRecord
-	30, // 13: kvorum.v1.MetadataRecord.remove_client_quota:type_name -> kvorum.v1.RemoveClientQuotaRecord
-	32, // 14: kvorum.v1.MetadataRecord.access_control_entry:type_name -> kvorum.v1.AccessControlEntryRecord
-	33, // 15: kvorum.v1.MetadataRecord.remove_access_control_entry:type_name -> kvorum.v1.RemoveAccessControlEntryRecord
-	36, // 16: kvorum.v1.MetadataRecord.user_scram_credential:type_name -> kvorum.v1.UserScramCredentialRecord
-	37, // 17: kvorum.v1.MetadataRecord.remove_user_scram_credential:type_name -> kvorum.v1.RemoveUserScramCredentialRecord
-	38, // 18: kvorum.v1.MetadataRecord.feature_level:type_name -> kvorum.v1.FeatureLevelRecord
-	39, // 19: kvorum.v1.MetadataRecord.producer_ids:type_name -> kvorum.v1.ProducerIdsRecord
-	40, // 20: kvorum.v1.MetadataRecord.completed_request:type_name -> kvorum.v1.CompletedRequestRecord
-	42, // 21: kvorum.v1.MetadataRecord.expire_requests:type_name -> kvorum.v1.ExpireRequestsRecord
-	43, // 22: kvorum.v1.MetadataRecord.write_reason:type_name -> kvorum.v1.WriteReasonRecord
-	44, // 23: kvorum.v1.MetadataRecord.session:type_name -> kvorum.v1.SessionRecord
-	45, // 24: kvorum.v1.MetadataRecord.remove_session:type_name -> kvorum.v1.RemoveSessionRecord
-	46, // 25: kvorum.v1.MetadataRecord.lock_number:type_name -> kvorum.v1.LockNumberRecord
-	51, // 26: kvorum.v1.MetadataRecord.kafka_cluster:type_name -> kvorum.v1.KafkaClusterRecord
-	54, // 27: kvorum.v1.MetadataRecord.kafka_quorum:type_name -> kvorum.v1.KafkaQuorumRecord
-	34, // 28: kvorum.v1.MetadataRecord.block:type_name -> kvorum.v1.BlockRecord
-	35, // 29: kvorum.v1.MetadataRecord.remove_block:type_name -> kvorum.v1.RemoveBlockRecord
-	55, // 30: kvorum.v1.MetadataRecord.topic_policy:type_name -> kvorum.v1.TopicPolicyRecord
-	56, // 31: kvorum.v1.MetadataRecord.remove_topic_policy:type_name -> kvorum.v1.RemoveTopicPolicyRecord
-	57, // 32: kvorum.v1.MetadataRecord.stalled_brokers:type_name -> kvorum.v1.StalledBrokersRecord
-	61, // 33: kvorum.v1.MetadataRecord.balance:type_name -> kvorum.v1.BalanceRecord
-	52, // 34: kvorum.v1.MetadataRecord.kafka_history:type_name -> kvorum.v1.KafkaHistoryRecord
-	47, // 35: kvorum.v1.MetadataRecord.lease:type_name -> kvorum.v1.LeaseRecord
-	48, // 36: kvorum.v1.MetadataRecord.remove_lease:type_name -> kvorum.v1.RemoveLeaseRecord
-	49, // 37: kvorum.v1.MetadataRecord.claims:type_name -> kvorum.v1.ClaimsRecord
-	50, // 38: kvorum.v1.MetadataRecord.claim_generation:type_name -> kvorum.v1.ClaimGenerationRecord
-	24, // 39: kvorum.v1.MetadataRecord.expiry_clock:type_name -> kvorum.v1.ExpiryClockRecord
-	25, // 40: kvorum.v1.MetadataRecord.entry_limits:type_name -> kvorum.v1.EntryLimitsRecord
-	11, // 41: kvorum.v1.RecordBatchPayload.records:type_name -> kvorum.v1.MetadataRecord
-	11, // 42: kvorum.v1.RecordBatchPayload.private_records:type_name -> kvorum.v1.MetadataRecord
-	72, // 43: kvorum.v1.RegisterBrokerRecord.endpoints:type_name -> kvorum.v1.Endpoint
-	73, // 44: kvorum.v1.RegisterBrokerRecord.features:type_name -> kvorum.v1.SupportedFeature
-	14, // 45: kvorum.v1.RegisterBrokerRecord.cordoned_log_dirs:type_name -> kvorum.v1.LogDirList
-	14, // 46: kvorum.v1.BrokerRegistrationChangeRecord.cordoned_log_dirs:type_name -> kvorum.v1.LogDirList
-	0,  // 47: kvorum.v1.PartitionRecord.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
-	0,  // 48: kvorum.v1.PartitionChangeRecord.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
-	74, // 49: kvorum.v1.EntryRecord.owner:type_name -> kvorum.v1.EntryOwner
-	9,  // 50: kvorum.v1.EntryLimitsRecord.scope:type_name -> kvorum.v1.EntryLimitsRecord.Scope
-	1,  // 51: kvorum.v1.ConfigRecord.resource_type:type_name -> kvorum.v1.ConfigResourceType
-	1,  // 52: kvorum.v1.RemoveConfigRecord.resource_type:type_name -> kvorum.v1.ConfigResourceType
-	2,  // 53: kvorum.v1.QuotaEntity.type:type_name -> kvorum.v1.QuotaEntityType
-	28, // 54: kvorum.v1.ClientQuotaRecord.entity:type_name -> kvorum.v1.QuotaEntity
-	28, // 55: kvorum.v1.RemoveClientQuotaRecord.entity:type_name -> kvorum.v1.QuotaEntity
-	3,  // 56: kvorum.v1.AclBinding.resource_type:type_name -> kvorum.v1.AclResourceType
-	4,  // 57: kvorum.v1.AclBinding.pattern_type:type_name -> kvorum.v1.AclPatternType
-	5,  // 58: kvorum.v1.AclBinding.operation:type_name -> kvorum.v1.AclOperation
-	6,  // 59: kvorum.v1.AclBinding.permission:type_name -> kvorum.v1.AclPermission
-	31, // 60: kvorum.v1.AccessControlEntryRecord.binding:type_name -> kvorum.v1.AclBinding
-	7,  // 61: kvorum.v1.UserScramCredentialRecord.mechanism:type_name -> kvorum.v1.ScramMechanism
-	7,  // 62: kvorum.v1.RemoveUserScramCredentialRecord.mechanism:type_name -> kvorum.v1.ScramMechanism
-	62, // 63: kvorum.v1.StoredError.facts:type_name -> kvorum.v1.StoredError.FactsEntry
-	63, // 64: kvorum.v1.ExpireRequestsRecord.evictions:type_name -> kvorum.v1.ExpireRequestsRecord.Eviction
-	64, // 65: kvorum.v1.ClaimsRecord.grants:type_name -> kvorum.v1.ClaimsRecord.Grants
-	53, // 66: kvorum.v1.KafkaClusterRecord.kraft_voters:type_name -> kvorum.v1.KafkaVoter
-	75, // 67: kvorum.v1.KafkaHistoryRecord.epochs:type_name -> kvorum.v1.EpochSpan
-	65, // 68: kvorum.v1.KafkaHistoryRecord.refusals:type_name -> kvorum.v1.KafkaHistoryRecord.Refusal
-	53, // 69: kvorum.v1.KafkaQuorumRecord.voters:type_name -> kvorum.v1.KafkaVoter
-	66, // 70: kvorum.v1.TopicPolicyRecord.configs:type_name -> kvorum.v1.TopicPolicyRecord.ConfigRule
-	67, // 71: kvorum.v1.StalledBrokersRecord.brokers:type_name -> kvorum.v1.StalledBrokersRecord.StalledBroker
-	68, // 72: kvorum.v1.BalanceSettings.excluded_topics:type_name -> kvorum.v1.BalanceSettings.Topics
-	10, // 73: kvorum.v1.BalanceOutcome.result:type_name -> kvorum.v1.BalanceOutcome.Result
-	59, // 74: kvorum.v1.BalanceRecord.settings:type_name -> kvorum.v1.BalanceSettings
-	69, // 75: kvorum.v1.BalanceRecord.removals:type_name -> kvorum.v1.BalanceRecord.Removal
-	70, // 76: kvorum.v1.BalanceRecord.factors:type_name -> kvorum.v1.BalanceRecord.Factor
-	58, // 77: kvorum.v1.BalanceRecord.rebalance:type_name -> kvorum.v1.BalanceConsent
-	71, // 78: kvorum.v1.BalanceRecord.moves:type_name -> kvorum.v1.BalanceRecord.Move
-	60, // 79: kvorum.v1.BalanceRecord.outcome:type_name -> kvorum.v1.BalanceOutcome
-	58, // 80: kvorum.v1.BalanceRecord.Removal.consent:type_name -> kvorum.v1.BalanceConsent
-	58, // 81: kvorum.v1.BalanceRecord.Factor.consent:type_name -> kvorum.v1.BalanceConsent
-	82, // [82:82] is the sub-list for method output_type
-	82, // [82:82] is the sub-list for method input_type
-	82, // [82:82] is the sub-list for extension type_name
-	82, // [82:82] is the sub-list for extension extendee
-	0,  // [0:82] is the sub-list for field type_name
+	14, // 0: kvorum.v1.MetadataRecord.no_op:type_name -> kvorum.v1.NoOpRecord
+	16, // 1: kvorum.v1.MetadataRecord.register_broker:type_name -> kvorum.v1.RegisterBrokerRecord
+	17, // 2: kvorum.v1.MetadataRecord.unregister_broker:type_name -> kvorum.v1.UnregisterBrokerRecord
+	18, // 3: kvorum.v1.MetadataRecord.broker_registration_change:type_name -> kvorum.v1.BrokerRegistrationChangeRecord
+	19, // 4: kvorum.v1.MetadataRecord.topic:type_name -> kvorum.v1.TopicRecord
+	20, // 5: kvorum.v1.MetadataRecord.remove_topic:type_name -> kvorum.v1.RemoveTopicRecord
+	21, // 6: kvorum.v1.MetadataRecord.partition:type_name -> kvorum.v1.PartitionRecord
+	22, // 7: kvorum.v1.MetadataRecord.partition_change:type_name -> kvorum.v1.PartitionChangeRecord
+	23, // 8: kvorum.v1.MetadataRecord.entry:type_name -> kvorum.v1.EntryRecord
+	24, // 9: kvorum.v1.MetadataRecord.remove_entry:type_name -> kvorum.v1.RemoveEntryRecord
+	27, // 10: kvorum.v1.MetadataRecord.config:type_name -> kvorum.v1.ConfigRecord
+	28, // 11: kvorum.v1.MetadataRecord.remove_config:type_name -> kvorum.v1.RemoveConfigRecord
+	30, // 12: kvorum.v1.MetadataRecord.client_quota:type_name -> kvorum.v1.ClientQuotaRecord
+	31, // 13: kvorum.v1.MetadataRecord.remove_client_quota:type_name -> kvorum.v1.RemoveClientQuotaRecord
+	33, // 14: kvorum.v1.MetadataRecord.access_control_entry:type_name -> kvorum.v1.AccessControlEntryRecord
+	34, // 15: kvorum.v1.MetadataRecord.remove_access_control_entry:type_name -> kvorum.v1.RemoveAccessControlEntryRecord
+	37, // 16: kvorum.v1.MetadataRecord.user_scram_credential:type_name -> kvorum.v1.UserScramCredentialRecord
+	38, // 17: kvorum.v1.MetadataRecord.remove_user_scram_credential:type_name -> kvorum.v1.RemoveUserScramCredentialRecord
+	39, // 18: kvorum.v1.MetadataRecord.feature_level:type_name -> kvorum.v1.FeatureLevelRecord
+	40, // 19: kvorum.v1.MetadataRecord.producer_ids:type_name -> kvorum.v1.ProducerIdsRecord
+	41, // 20: kvorum.v1.MetadataRecord.completed_request:type_name -> kvorum.v1.CompletedRequestRecord
+	43, // 21: kvorum.v1.MetadataRecord.expire_requests:type_name -> kvorum.v1.ExpireRequestsRecord
+	44, // 22: kvorum.v1.MetadataRecord.write_reason:type_name -> kvorum.v1.WriteReasonRecord
+	45, // 23: kvorum.v1.MetadataRecord.session:type_name -> kvorum.v1.SessionRecord
+	46, // 24: kvorum.v1.MetadataRecord.remove_session:type_name -> kvorum.v1.RemoveSessionRecord
+	47, // 25: kvorum.v1.MetadataRecord.lock_number:type_name -> kvorum.v1.LockNumberRecord
+	52, // 26: kvorum.v1.MetadataRecord.kafka_cluster:type_name -> kvorum.v1.KafkaClusterRecord
+	55, // 27: kvorum.v1.MetadataRecord.kafka_quorum:type_name -> kvorum.v1.KafkaQuorumRecord
+	35, // 28: kvorum.v1.MetadataRecord.block:type_name -> kvorum.v1.BlockRecord
+	36, // 29: kvorum.v1.MetadataRecord.remove_block:type_name -> kvorum.v1.RemoveBlockRecord
+	56, // 30: kvorum.v1.MetadataRecord.topic_policy:type_name -> kvorum.v1.TopicPolicyRecord
+	57, // 31: kvorum.v1.MetadataRecord.remove_topic_policy:type_name -> kvorum.v1.RemoveTopicPolicyRecord
+	58, // 32: kvorum.v1.MetadataRecord.stalled_brokers:type_name -> kvorum.v1.StalledBrokersRecord
+	62, // 33: kvorum.v1.MetadataRecord.balance:type_name -> kvorum.v1.BalanceRecord
+	53, // 34: kvorum.v1.MetadataRecord.kafka_history:type_name -> kvorum.v1.KafkaHistoryRecord
+	48, // 35: kvorum.v1.MetadataRecord.lease:type_name -> kvorum.v1.LeaseRecord
+	49, // 36: kvorum.v1.MetadataRecord.remove_lease:type_name -> kvorum.v1.RemoveLeaseRecord
+	50, // 37: kvorum.v1.MetadataRecord.claims:type_name -> kvorum.v1.ClaimsRecord
+	51, // 38: kvorum.v1.MetadataRecord.claim_generation:type_name -> kvorum.v1.ClaimGenerationRecord
+	25, // 39: kvorum.v1.MetadataRecord.expiry_clock:type_name -> kvorum.v1.ExpiryClockRecord
+	26, // 40: kvorum.v1.MetadataRecord.entry_limits:type_name -> kvorum.v1.EntryLimitsRecord
+	64, // 41: kvorum.v1.MetadataRecord.tenant:type_name -> kvorum.v1.TenantRecord
+	65, // 42: kvorum.v1.MetadataRecord.remove_tenant:type_name -> kvorum.v1.RemoveTenantRecord
+	66, // 43: kvorum.v1.MetadataRecord.tenant_revision:type_name -> kvorum.v1.TenantRevisionRecord
+	67, // 44: kvorum.v1.MetadataRecord.tenant_lease:type_name -> kvorum.v1.TenantLeaseRecord
+	68, // 45: kvorum.v1.MetadataRecord.tenant_compaction:type_name -> kvorum.v1.TenantCompactionRecord
+	70, // 46: kvorum.v1.MetadataRecord.tenant_content:type_name -> kvorum.v1.TenantContentRecord
+	71, // 47: kvorum.v1.MetadataRecord.tenant_purge:type_name -> kvorum.v1.TenantPurgeRecord
+	72, // 48: kvorum.v1.MetadataRecord.etcd_member:type_name -> kvorum.v1.EtcdMemberRecord
+	12, // 49: kvorum.v1.RecordBatchPayload.records:type_name -> kvorum.v1.MetadataRecord
+	12, // 50: kvorum.v1.RecordBatchPayload.private_records:type_name -> kvorum.v1.MetadataRecord
+	87, // 51: kvorum.v1.RegisterBrokerRecord.endpoints:type_name -> kvorum.v1.Endpoint
+	88, // 52: kvorum.v1.RegisterBrokerRecord.features:type_name -> kvorum.v1.SupportedFeature
+	15, // 53: kvorum.v1.RegisterBrokerRecord.cordoned_log_dirs:type_name -> kvorum.v1.LogDirList
+	15, // 54: kvorum.v1.BrokerRegistrationChangeRecord.cordoned_log_dirs:type_name -> kvorum.v1.LogDirList
+	0,  // 55: kvorum.v1.PartitionRecord.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
+	0,  // 56: kvorum.v1.PartitionChangeRecord.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
+	89, // 57: kvorum.v1.EntryRecord.owner:type_name -> kvorum.v1.EntryOwner
+	10, // 58: kvorum.v1.EntryLimitsRecord.scope:type_name -> kvorum.v1.EntryLimitsRecord.Scope
+	1,  // 59: kvorum.v1.ConfigRecord.resource_type:type_name -> kvorum.v1.ConfigResourceType
+	1,  // 60: kvorum.v1.RemoveConfigRecord.resource_type:type_name -> kvorum.v1.ConfigResourceType
+	2,  // 61: kvorum.v1.QuotaEntity.type:type_name -> kvorum.v1.QuotaEntityType
+	29, // 62: kvorum.v1.ClientQuotaRecord.entity:type_name -> kvorum.v1.QuotaEntity
+	29, // 63: kvorum.v1.RemoveClientQuotaRecord.entity:type_name -> kvorum.v1.QuotaEntity
+	3,  // 64: kvorum.v1.AclBinding.resource_type:type_name -> kvorum.v1.AclResourceType
+	4,  // 65: kvorum.v1.AclBinding.pattern_type:type_name -> kvorum.v1.AclPatternType
+	5,  // 66: kvorum.v1.AclBinding.operation:type_name -> kvorum.v1.AclOperation
+	6,  // 67: kvorum.v1.AclBinding.permission:type_name -> kvorum.v1.AclPermission
+	32, // 68: kvorum.v1.AccessControlEntryRecord.binding:type_name -> kvorum.v1.AclBinding
+	7,  // 69: kvorum.v1.UserScramCredentialRecord.mechanism:type_name -> kvorum.v1.ScramMechanism
+	7,  // 70: kvorum.v1.RemoveUserScramCredentialRecord.mechanism:type_name -> kvorum.v1.ScramMechanism
+	74, // 71: kvorum.v1.StoredError.facts:type_name -> kvorum.v1.StoredError.FactsEntry
+	75, // 72: kvorum.v1.ExpireRequestsRecord.evictions:type_name -> kvorum.v1.ExpireRequestsRecord.Eviction
+	73, // 73: kvorum.v1.WriteReasonRecord.outcome:type_name -> kvorum.v1.TenantOutcome
+	76, // 74: kvorum.v1.ClaimsRecord.grants:type_name -> kvorum.v1.ClaimsRecord.Grants
+	54, // 75: kvorum.v1.KafkaClusterRecord.kraft_voters:type_name -> kvorum.v1.KafkaVoter
+	90, // 76: kvorum.v1.KafkaHistoryRecord.epochs:type_name -> kvorum.v1.EpochSpan
+	77, // 77: kvorum.v1.KafkaHistoryRecord.refusals:type_name -> kvorum.v1.KafkaHistoryRecord.Refusal
+	54, // 78: kvorum.v1.KafkaQuorumRecord.voters:type_name -> kvorum.v1.KafkaVoter
+	78, // 79: kvorum.v1.TopicPolicyRecord.configs:type_name -> kvorum.v1.TopicPolicyRecord.ConfigRule
+	79, // 80: kvorum.v1.StalledBrokersRecord.brokers:type_name -> kvorum.v1.StalledBrokersRecord.StalledBroker
+	80, // 81: kvorum.v1.BalanceSettings.excluded_topics:type_name -> kvorum.v1.BalanceSettings.Topics
+	11, // 82: kvorum.v1.BalanceOutcome.result:type_name -> kvorum.v1.BalanceOutcome.Result
+	60, // 83: kvorum.v1.BalanceRecord.settings:type_name -> kvorum.v1.BalanceSettings
+	81, // 84: kvorum.v1.BalanceRecord.removals:type_name -> kvorum.v1.BalanceRecord.Removal
+	82, // 85: kvorum.v1.BalanceRecord.factors:type_name -> kvorum.v1.BalanceRecord.Factor
+	59, // 86: kvorum.v1.BalanceRecord.rebalance:type_name -> kvorum.v1.BalanceConsent
+	83, // 87: kvorum.v1.BalanceRecord.moves:type_name -> kvorum.v1.BalanceRecord.Move
+	61, // 88: kvorum.v1.BalanceRecord.outcome:type_name -> kvorum.v1.BalanceOutcome
+	84, // 89: kvorum.v1.TenantBinding.password:type_name -> kvorum.v1.TenantBinding.Password
+	8,  // 90: kvorum.v1.TenantRecord.state:type_name -> kvorum.v1.TenantState
+	63, // 91: kvorum.v1.TenantRecord.bindings:type_name -> kvorum.v1.TenantBinding
+	85, // 92: kvorum.v1.TenantRevisionRecord.operations:type_name -> kvorum.v1.TenantRevisionRecord.Operation
+	67, // 93: kvorum.v1.TenantContentRecord.leases:type_name -> kvorum.v1.TenantLeaseRecord
+	69, // 94: kvorum.v1.TenantContentRecord.keys:type_name -> kvorum.v1.TenantKey
+	86, // 95: kvorum.v1.TenantContentRecord.changes:type_name -> kvorum.v1.TenantContentRecord.Change
+	59, // 96: kvorum.v1.BalanceRecord.Removal.consent:type_name -> kvorum.v1.BalanceConsent
+	59, // 97: kvorum.v1.BalanceRecord.Factor.consent:type_name -> kvorum.v1.BalanceConsent
+	69, // 98: kvorum.v1.TenantContentRecord.Change.before:type_name -> kvorum.v1.TenantKey
+	99, // [99:99] is the sub-list for method output_type
+	99, // [99:99] is the sub-list for method input_type
+	99, // [99:99] is the sub-list for extension type_name
+	99, // [99:99] is the sub-list for extension extendee
+	0,  // [0:99] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_record_proto_init() }
@@ -6371,19 +7745,27 @@ func file_kvorum_v1_record_proto_init() {
 		(*MetadataRecord_ClaimGeneration)(nil),
 		(*MetadataRecord_ExpiryClock)(nil),
 		(*MetadataRecord_EntryLimits)(nil),
+		(*MetadataRecord_Tenant)(nil),
+		(*MetadataRecord_RemoveTenant)(nil),
+		(*MetadataRecord_TenantRevision)(nil),
+		(*MetadataRecord_TenantLease)(nil),
+		(*MetadataRecord_TenantCompaction)(nil),
+		(*MetadataRecord_TenantContent)(nil),
+		(*MetadataRecord_TenantPurge)(nil),
+		(*MetadataRecord_EtcdMember)(nil),
 	}
 	file_kvorum_v1_record_proto_msgTypes[15].OneofWrappers = []any{}
 	file_kvorum_v1_record_proto_msgTypes[17].OneofWrappers = []any{}
 	file_kvorum_v1_record_proto_msgTypes[39].OneofWrappers = []any{}
 	file_kvorum_v1_record_proto_msgTypes[48].OneofWrappers = []any{}
-	file_kvorum_v1_record_proto_msgTypes[55].OneofWrappers = []any{}
+	file_kvorum_v1_record_proto_msgTypes[66].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_record_proto_rawDesc), len(file_kvorum_v1_record_proto_rawDesc)),
-			NumEnums:      11,
-			NumMessages:   61,
+			NumEnums:      12,
+			NumMessages:   75,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

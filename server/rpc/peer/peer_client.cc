@@ -41,6 +41,8 @@ namespace {
 
 // A leader that leads has a majority's echoes within a round trip or two.
 constexpr Duration kBarrierTimeout = std::chrono::seconds(1);
+// Short enough to repeat a batch before its writes time out.
+constexpr Duration kWritesTimeout = std::chrono::seconds(3);
 
 using Stubs = v1::RaftService::StubInterface::async_interface;
 
@@ -216,13 +218,14 @@ void PeerClient::GiveUp(const CallPointer& call) {
        fmt::format("no address of {} is known", call->address.host));
 }
 
-struct PeerClient::BarrierCall : PeerClient::Call {
+// A call to the leader beside those of Raft.
+template <typename Request, typename Response>
+struct PeerClient::LeaderCall : PeerClient::Call {
   using Call::Call;
   void Invoke(PeerClient& client, const CallPointer& self) override {
-    connection->stub->async()->ReadBarrier(
-        &context, &request, &response, [this, &client, self](const grpc::Status& status) {
+    (connection->stub->async()->*method)(
+        &context, request.get(), &response, [this, &client, self](const grpc::Status& status) {
           if (!status.ok()) {
-            // The reads behind it are told to try the leader themselves.
             done(absl::UnavailableError(absl::string_view(status.error_message())));
           } else if (absl::Status stranger = client.security_->CheckAnswerer(context, to);
                      !stranger.ok()) {
@@ -234,18 +237,36 @@ struct PeerClient::BarrierCall : PeerClient::Call {
         });
   }
 
-  v1::ReadBarrierRequest request;
-  v1::ReadBarrierResponse response;
-  BarrierDone done;
+  StubMethod<Request, Response> method = nullptr;
+  std::shared_ptr<const Request> request;
+  Response response;
+  std::function<void(absl::StatusOr<Response>)> done;
 };
 
 bool PeerClient::SendReadBarrier(const raft::Voter& leader, v1::ReadBarrierRequest request,
                                  BarrierDone done) {
-  const auto call = std::make_shared<BarrierCall>(threads_);
-  call->to = leader.key.node_id;
-  call->request = std::move(request);
+  const auto call =
+      std::make_shared<LeaderCall<v1::ReadBarrierRequest, v1::ReadBarrierResponse>>(threads_);
+  call->method = &Stubs::ReadBarrier;
+  call->request = std::make_shared<const v1::ReadBarrierRequest>(std::move(request));
   call->done = std::move(done);
-  call->context.set_deadline(gpr_time_from_nanos(kBarrierTimeout.count(), GPR_TIMESPAN));
+  return CallLeader(leader, call, kBarrierTimeout);
+}
+
+bool PeerClient::SendWrites(const raft::Voter& leader,
+                            const std::shared_ptr<const v1::ForwardWritesRequest>& request,
+                            const WritesDone& done) {
+  const auto call =
+      std::make_shared<LeaderCall<v1::ForwardWritesRequest, v1::ForwardWritesResponse>>(threads_);
+  call->method = &Stubs::ForwardWrites;
+  call->request = request;
+  call->done = done;
+  return CallLeader(leader, call, kWritesTimeout);
+}
+
+bool PeerClient::CallLeader(const raft::Voter& leader, const CallPointer& call, Duration timeout) {
+  call->to = leader.key.node_id;
+  call->context.set_deadline(gpr_time_from_nanos(timeout.count(), GPR_TIMESPAN));
   {
     MutexLock lock(mutex_);
     call->connection = stopping_ ? nullptr : FindOrLookUp(leader.address);

@@ -33,6 +33,9 @@ class PeerClient : public PeerTransport {
   // Replaces nothing and is replaced by nothing.
   bool SendReadBarrier(const raft::Voter& leader, v1::ReadBarrierRequest request,
                        BarrierDone done) override EXCLUDES_LOCK(mutex_);
+  bool SendWrites(const raft::Voter& leader,
+                  const std::shared_ptr<const v1::ForwardWritesRequest>& request,
+                  const WritesDone& done) override EXCLUDES_LOCK(mutex_);
 
   // Cancels what is in flight and waits for it. Later requests are dropped. Idempotent; not from
   // gRPC's threads.
@@ -42,7 +45,8 @@ class PeerClient : public PeerTransport {
   struct Call;
   template <typename Request, typename Response>
   struct TypedCall;
-  struct BarrierCall;
+  template <typename Request, typename Response>
+  struct LeaderCall;
   using CallPointer = std::shared_ptr<Call>;
 
   // One controller we talk to.
@@ -64,6 +68,8 @@ class PeerClient : public PeerTransport {
 
   void OnFinished(const CallPointer& call, const grpc::Status& status,
                   absl::StatusOr<raft::RaftResponse> response) EXCLUDES_LOCK(mutex_);
+  bool CallLeader(const raft::Voter& leader, const CallPointer& call, Duration timeout)
+      EXCLUDES_LOCK(mutex_);
   void Forget(const CallPointer& call) EXCLUDES_LOCK(mutex_);
   // Ends the wait for `call`, and the stream of fetches if it failed. False if nobody waits for it.
   bool Settle(const CallPointer& call, const grpc::Status& status) EXCLUDES_LOCK(mutex_);

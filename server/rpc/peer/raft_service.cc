@@ -137,31 +137,42 @@ Reactor* RaftServiceImpl::FetchSnapshot(Context* context, const Bytes* request, 
       context, request, response);
 }
 
-Reactor* RaftServiceImpl::ReadBarrier(Context* context, const Bytes* request, Bytes* response) {
+template <typename Request, typename Response>
+Reactor* RaftServiceImpl::CallNode(Context* context, const Bytes* request, Bytes* response,
+                                   Lane lane, NodeMethod<Request, Response> method) {
   Reactor* reactor = context->DefaultReactor();
-  absl::StatusOr<v1::ReadBarrierRequest> parsed = ParseRequest<v1::ReadBarrierRequest>(request);
-  if (!parsed.ok()) {
-    reactor->Finish(ToGrpcStatus(parsed.status()));
-    return reactor;
-  }
-  if (const absl::Status status = security_->CheckCaller(*context, SenderOf(*parsed));
-      !status.ok()) {
+  absl::StatusOr<Request> parsed = ParseRequest<Request>(request);
+  const absl::Status status =
+      parsed.ok() ? security_->CheckCaller(*context, SenderOf(*parsed)) : parsed.status();
+  if (!status.ok()) {
     reactor->Finish(ToGrpcStatus(status));
     return reactor;
   }
-  // Urgent: one of them stands for many reads.
+  const auto sender = static_cast<uint64_t>(parsed->header().sender().node_id());
   runner_.Call(
-      Lane::kUrgent,
-      [reactor, response](const absl::StatusOr<v1::ReadBarrierResponse>& answer) {
+      lane,
+      [reactor, response](const absl::StatusOr<Response>& answer) {
         if (answer.ok()) {
           WriteResponse(*answer, response);
         }
         reactor->Finish(ToGrpcStatus(answer.status()));
       },
-      [message = *std::move(parsed)](Node& node, Now now, auto done) {
-        node.HandleReadBarrier(now, message, std::move(done));
-      });
+      [method, message = *std::move(parsed)](Node& node, Now now, auto done) {
+        (node.*method)(now, message, std::move(done));
+      },
+      sender);
   return reactor;
+}
+
+Reactor* RaftServiceImpl::ReadBarrier(Context* context, const Bytes* request, Bytes* response) {
+  // Urgent: one of them stands for many reads.
+  return CallNode<v1::ReadBarrierRequest, v1::ReadBarrierResponse>(
+      context, request, response, Lane::kUrgent, &Node::HandleReadBarrier);
+}
+
+Reactor* RaftServiceImpl::ForwardWrites(Context* context, const Bytes* request, Bytes* response) {
+  return CallNode<v1::ForwardWritesRequest, v1::ForwardWritesResponse>(
+      context, request, response, Lane::kClient, &Node::HandleForwardWrites);
 }
 
 Reactor* RaftServiceImpl::UpdateRaftVoter(Context* context, const Bytes* request, Bytes* response) {

@@ -21,6 +21,7 @@ class RaftServiceImpl final
                         v1::RaftService::WithRawCallbackMethod_FetchStream,
                         v1::RaftService::WithRawCallbackMethod_FetchSnapshot,
                         v1::RaftService::WithRawCallbackMethod_ReadBarrier,
+                        v1::RaftService::WithRawCallbackMethod_ForwardWrites,
                         v1::RaftService::WithRawCallbackMethod_UpdateRaftVoter> {
  public:
   using Context = grpc::CallbackServerContext;
@@ -37,10 +38,18 @@ class RaftServiceImpl final
   grpc::ServerBidiReactor<Bytes, Bytes>* FetchStream(Context* context) override;
   Reactor* FetchSnapshot(Context* context, const Bytes* request, Bytes* response) override;
   Reactor* ReadBarrier(Context* context, const Bytes* request, Bytes* response) override;
+  Reactor* ForwardWrites(Context* context, const Bytes* request, Bytes* response) override;
   Reactor* UpdateRaftVoter(Context* context, const Bytes* request, Bytes* response) override;
 
  private:
   class Fetches;
+
+  // Serves a call that is for the node rather than for Raft.
+  template <typename Request, typename Response>
+  using NodeMethod = void (Node::*)(Now, const Request&, Node::Done<Response>);
+  template <typename Request, typename Response>
+  Reactor* CallNode(Context* context, const Bytes* request, Bytes* response, Lane lane,
+                    NodeMethod<Request, Response> method);
 
   // `request` is carried out if its sender is who called.
   template <typename Request, typename Replier>

@@ -1,0 +1,304 @@
+#include "server/node/write_forwarder.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/base/errors.h"
+#include "server/base/mutants.h"
+#include "server/controller/tenants/tenant_duty.h"
+
+namespace kvorum {
+namespace {
+
+constexpr size_t kMaxBatchesInFlight = 4;
+constexpr size_t kMaxForwardedBytes = size_t{4} << 20;  // of one batch
+constexpr int kMaxForwardedWrites = 1'000;              // of one batch
+constexpr size_t kMaxTenantBytesInFlight = size_t{8} << 20;
+constexpr Duration kForwardingPause = std::chrono::milliseconds(10);
+
+}  // namespace
+
+WriteForwarder::WriteForwarder(Ports ports, uint64_t process, v1::EtcdMemberRecord member)
+    : ports_(std::move(ports)),
+      process_(KVORUM_IS_MUTANT(ProcessNumberReused) ? static_cast<uint64_t>(member.node_id())
+                                                     : process),
+      member_(std::move(member)) {
+  ports_.applier.CollectOutcomesOf(process_);
+}
+
+void WriteForwarder::Submit(Now now, std::vector<ForwardedWrite> writes) {
+  for (ForwardedWrite& write : writes) {
+    if (is_stopped_) {
+      write.done(std::nullopt);
+      continue;
+    }
+    const TenantId tenant = write.write.tenant_id();
+    const size_t bytes = write.write.ByteSizeLong();
+    queued_[tenant].push_back(
+        {std::move(write), tenant, bytes, now.now + ForwardedWrite::kTimeout});
+  }
+}
+
+void WriteForwarder::Execute(Now now, const v1::ForwardWritesRequest& request, Done done) {
+  bool is_its_epoch = Epoch(request.epoch()) == ports_.core.epoch();
+  KVORUM_MUTANT(ForwardedToAnyEpoch, is_its_epoch = true);
+  if (!ports_.serving_state.CheckLeads("").ok() || !is_its_epoch) {
+    done(MakeError(ErrorReason::NOT_CONTROLLER, "this controller cannot execute that batch now"));
+    return;
+  }
+  ports_.controller.tenants().HandleWrites(now, request, std::move(done));
+}
+
+// --- outcomes ---
+
+void WriteForwarder::SettleTagged() {
+  for (v1::TenantOutcome& outcome : ports_.applier.TakeOutcomes()) {
+    if (const auto batch = batches_.find(outcome.batch()); batch != batches_.end()) {
+      const int index = outcome.index();
+      v1::TenantWriteResult result;
+      *result.mutable_outcome() = std::move(outcome);
+      Settle(batch->second, index, std::move(result));
+    }
+  }
+}
+
+void WriteForwarder::SettleBatch(Now now, Batch& batch) {
+  const Provenance& applied = ports_.applier.image()->provenance();
+  if (batch.response.has_value() && (applied.end_offset >= Offset(batch.response->end_offset()) ||
+                                     KVORUM_IS_MUTANT(ResentBeforeApplied))) {
+    for (v1::TenantWriteResult& result : *batch.response->mutable_results()) {
+      const int index = result.outcome().index();
+      Settle(batch, index, std::move(result));
+    }
+    Requeue(batch);
+  } else if (applied.last_epoch > Epoch(batch.request->epoch()) ||
+             (KVORUM_IS_MUTANT(ResentAtElection) &&
+              ports_.core.epoch() > Epoch(batch.request->epoch()))) {
+    Requeue(batch);
+  } else if (batch.first_deadline <= now.now) {
+    batch.first_deadline = kNever;
+    for (int i = 0; std::cmp_less(i, batch.writes.size()); ++i) {
+      if (const TimePoint deadline = batch.writes[i].deadline; deadline <= now.now) {
+        Settle(batch, i, std::nullopt);
+      } else {
+        batch.first_deadline = std::min(batch.first_deadline, deadline);
+      }
+    }
+  }
+}
+
+void WriteForwarder::Settle(Batch& batch, int index, std::optional<v1::TenantWriteResult> result) {
+  if (index >= 0 && std::cmp_less(index, batch.writes.size()) &&
+      batch.writes[index].forwarded.done) {
+    Take(batch, index).forwarded.done(std::move(result));
+  }
+}
+
+WriteForwarder::Write WriteForwarder::Take(Batch& batch, int index) {
+  Write write = std::move(batch.writes[index]);
+  batch.writes[index].forwarded.done = nullptr;
+  --batch.unsettled;
+  const auto in_flight = bytes_in_flight_.find(write.tenant);
+  if ((in_flight->second -= write.bytes) == 0) {
+    bytes_in_flight_.erase(in_flight);
+  }
+  return write;
+}
+
+void WriteForwarder::Requeue(Batch& batch) {
+  for (int i = static_cast<int>(batch.writes.size()) - 1; batch.unsettled > 0; --i) {
+    if (batch.writes[i].forwarded.done) {
+      Write write = Take(batch, i);
+      write.forwarded.write = batch.request->writes(i);
+      std::deque<Write>& queue = queued_[write.tenant];
+      // The queue stays sorted by deadline.
+      const auto at = std::ranges::lower_bound(queue, write.deadline, {}, &Write::deadline);
+      queue.insert(at, std::move(write));
+    }
+  }
+}
+
+void WriteForwarder::ExpireQueued(Now now) {
+  for (auto at = queued_.begin(); at != queued_.end();) {
+    std::deque<Write>& queue = at->second;
+    for (; !queue.empty() && queue.front().deadline <= now.now; queue.pop_front()) {
+      queue.front().forwarded.done(std::nullopt);
+    }
+    at = queue.empty() ? queued_.erase(at) : std::next(at);
+  }
+}
+
+void WriteForwarder::OnSnapshotLoaded() {
+  SettleTagged();
+  KVORUM_MUTANT(ResentAfterSnapshot, return);
+  for (auto& [number, batch] : std::exchange(batches_, {})) {
+    for (int i = 0; batch.unsettled > 0; ++i) {
+      Settle(batch, i, std::nullopt);
+    }
+  }
+}
+
+void WriteForwarder::Stop() {
+  is_stopped_ = true;
+  OnSnapshotLoaded();
+  ExpireQueued({kNever});
+}
+
+// --- sending ---
+
+void WriteForwarder::Step(Now now) {
+  last_step_ = now;
+  SettleTagged();
+  for (auto at = batches_.begin(); at != batches_.end();) {
+    Batch& batch = at->second;
+    SettleBatch(now, batch);
+    if (batch.unsettled > 0 && batch.send_at <= now.now) {
+      KVORUM_MUTANT(ResentAfterFailure, Requeue(batch); at = batches_.erase(at); continue);
+      Send(now, batch);
+    }
+    at = batch.unsettled == 0 ? batches_.erase(at) : std::next(at);
+  }
+  ExpireQueued(now);
+  MaybeRegister(now);
+  while (MaySendBatch() && !has_executed_locally_) {
+    auto request = std::make_shared<v1::ForwardWritesRequest>();
+    Batch batch;
+    if (!Fill(*request, batch)) {
+      break;
+    }
+    ports_.read_offsets.AddressToLeader(*request->mutable_header());
+    request->set_process(process_);
+    request->set_batch(++last_number_);
+    request->set_epoch(ports_.core.epoch().value());
+    batch.request = std::move(request);
+    Send(now, batches_.emplace(last_number_, std::move(batch)).first->second);
+  }
+}
+
+void WriteForwarder::MaybeRegister(Now now) {
+  const TenantsImage& tenants = ports_.applier.image()->tenants();
+  if (tenants.by_id.empty() || now.now < next_registration_ ||
+      !ports_.serving_state.has_caught_up()) {
+    return;
+  }
+  const std::string* url = tenants.member_urls.Find(member_.node_id());
+  if (url == nullptr ? !member_.url().empty() : *url != member_.url()) {
+    next_registration_ = now.now + ForwardedWrite::kTimeout;
+    std::vector<ForwardedWrite> writes(1);
+    *writes[0].write.mutable_member() = member_;
+    writes[0].done = [this](const auto&) {
+      next_registration_ = last_step_.now + 10 * kForwardingPause;
+    };
+    Submit(now, std::move(writes));
+  }
+}
+
+bool WriteForwarder::IsBelowShare(TenantId tenant) const {
+  const auto in_flight = bytes_in_flight_.find(tenant);
+  return in_flight == bytes_in_flight_.end() || in_flight->second < kMaxTenantBytesInFlight;
+}
+
+bool WriteForwarder::MaySendBatch() const {
+  if (queued_.empty() || !ports_.core.leader_id().has_value() ||
+      (ports_.core.is_leader() &&
+       !(ports_.serving_state.CheckLeads("").ok() && ports_.accepts_commands()))) {
+    return false;
+  }
+  const auto in_flight = std::ranges::count_if(batches_, [this](const auto& entry) {
+    return Epoch(entry.second.request->epoch()) == ports_.core.epoch();
+  });
+  return std::cmp_less(in_flight, kMaxBatchesInFlight) &&
+         std::ranges::any_of(queued_, [this](const auto& one) { return IsBelowShare(one.first); });
+}
+
+bool WriteForwarder::Fill(v1::ForwardWritesRequest& request, Batch& batch) {
+  size_t bytes = 0;
+  for (size_t skipped = 0;
+       skipped < queued_.size() && request.writes_size() < kMaxForwardedWrites;) {
+    auto at = queued_.upper_bound(last_served_);
+    at = at == queued_.end() ? queued_.begin() : at;
+    Write& write = at->second.front();
+    if (bytes > 0 && bytes + write.bytes > kMaxForwardedBytes) {
+      break;
+    }
+    last_served_ = at->first;
+    if (!IsBelowShare(at->first)) {
+      ++skipped;
+      continue;
+    }
+    skipped = 0;
+    if (write.forwarded.is_cancelled != nullptr && write.forwarded.is_cancelled->is_set()) {
+      write.forwarded.done(std::nullopt);
+    } else {
+      bytes += write.bytes;
+      bytes_in_flight_[write.tenant] += write.bytes;
+      batch.first_deadline = std::min(batch.first_deadline, write.deadline);
+      *request.add_writes() = std::move(write.forwarded.write);
+      batch.writes.push_back(std::move(write));
+    }
+    at->second.pop_front();
+    if (at->second.empty()) {
+      queued_.erase(at);
+    }
+  }
+  batch.unsettled = batch.writes.size();
+  return batch.unsettled > 0;
+}
+
+void WriteForwarder::Send(Now now, Batch& batch) {
+  const int64_t number = batch.request->batch();
+  batch.send_at = kNever;
+  if (Epoch(batch.request->epoch()) != ports_.core.epoch()) {
+    return;  // the next epoch's first record settles it
+  }
+  if (ports_.core.is_leader()) {
+    has_executed_locally_ = true;
+    Execute(now, *batch.request,
+            [this, number](auto response) { OnResponse(last_step_, number, std::move(response)); });
+    return;
+  }
+  v1::RaftRequestHeader header;
+  const raft::Voter* leader = ports_.read_offsets.AddressToLeader(header);
+  if (leader != nullptr && !batch.request->header().has_receiver()) {
+    auto addressed = std::make_shared<v1::ForwardWritesRequest>(*batch.request);
+    *addressed->mutable_header() = std::move(header);
+    batch.request = std::move(addressed);
+  }
+  const auto done = [this, number](absl::StatusOr<v1::ForwardWritesResponse> response) {
+    ports_.host.RunOrPost([this, number, response = std::move(response)](Now later) mutable {
+      OnResponse(later, number, std::move(response));
+    });
+  };
+  if (leader == nullptr || !ports_.transport.SendWrites(*leader, batch.request, done)) {
+    batch.send_at = now.now + kForwardingPause;
+  }
+}
+
+void WriteForwarder::OnResponse(Now now, int64_t number,
+                                absl::StatusOr<v1::ForwardWritesResponse> response) {
+  const auto batch = batches_.find(number);
+  if (batch == batches_.end()) {
+    return;
+  }
+  if (response.ok()) {
+    batch->second.response = *std::move(response);
+  } else {
+    batch->second.send_at = now.now + kForwardingPause;
+  }
+}
+
+TimePoint WriteForwarder::NextDeadline() const {
+  // The leader executes one batch of its own in each turn, so more can be waiting.
+  TimePoint next = MaySendBatch() ? last_step_.now : kNever;
+  for (const auto& [number, batch] : batches_) {
+    const bool can_settle = batch.response.has_value() &&
+                            ports_.applier.applied_end() >= Offset(batch.response->end_offset());
+    next = std::min({next, batch.first_deadline, can_settle ? last_step_.now : batch.send_at});
+  }
+  for (const auto& [tenant, queue] : queued_) {
+    next = std::min(next, queue.front().deadline);
+  }
+  return next;
+}
+
+}  // namespace kvorum
