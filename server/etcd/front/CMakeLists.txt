@@ -1,0 +1,1 @@
+kvorum_library(kvorum_etcd_front DEPS kvorum_etcd_api kvorum_etcd_snapshot_file kvorum_publish kvorum_scram)

@@ -1,0 +1,66 @@
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <utility>
+
+#include "server/base/budget.h"
+#include "server/base/random.h"
+#include "server/etcd/front/access.h"
+#include "server/etcd/front/barrier_rounds.h"
+#include "server/etcd/front/member.h"
+#include "server/etcd/front/pending_writes.h"
+#include "server/etcd/front/ports.h"
+#include "server/etcd/front/scheduler.h"
+#include "server/etcd/front/watch_index.h"
+
+namespace kvorum::etcd {
+
+class FrontCall;
+
+// What this member counts for one tenant.
+struct TenantCounters {
+  int64_t calls = 0;
+  int64_t refusals = 0;  // for a limit
+  int64_t watches = 0;
+  int64_t cancelled_watches = 0;  // because they had fallen behind the history
+  // When some of its revisions were first seen, oldest first.
+  std::deque<std::pair<TimePoint, tenants::Revision>> revision_times;
+};
+
+// The state that all calls share. Owned by Front; etcd loop only.
+struct Context {
+  Context(FrontConfig config, Backend& backend, Host& loop, Random generator);
+
+  // Makes sure that the turn ends soon, which sends the queued requests and runs scheduled calls.
+  void RequestTurnEnd();
+  void EndTurn();
+
+  Host& host;
+  Random random;
+  Member member;
+  Access access{member};
+  // The tenant is the owner in these, and the address is for callers without one.
+  Budget call_budget;
+  Budget watch_budget;
+  Budget login_budget;
+  Budget snapshot_budget;
+  std::map<TenantId, TenantCounters> counters;
+  std::map<uint64_t, FrontCall*> calls;  // the unfinished ones, by serial number
+  uint64_t last_serial = 0;
+  WatchIndex watches;
+  Scheduler scheduler;
+  PendingWrites writes;
+  BarrierRounds reads;
+  BarrierRounds leases;
+  // Starts a call that is already admitted. Returns null if it has finished `sink` with a refusal.
+  std::function<std::shared_ptr<Call>(const CallHead&, Grant, CallSink&)> open;
+
+ private:
+  bool is_turn_end_posted_ = false;
+};
+
+}  // namespace kvorum::etcd

@@ -1,0 +1,115 @@
+#include <cstddef>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/etcd/front/calls.h"
+
+namespace kvorum::etcd {
+namespace {
+
+// Keeps the requests until the image is current. Then it is refused, or relays to the real call.
+class DeferredCall final : public FrontCall, private CallSink {
+ public:
+  DeferredCall(CallHead head, Start start) : FrontCall(std::move(start)), head_(std::move(head)) {}
+
+  void Begin() {
+    WhenCurrent([this] { Decide(); });
+  }
+
+  void OnMessageStart(size_t size) override {
+    if (const std::shared_ptr<Call> inner = inner_) {
+      inner->OnMessageStart(size);
+    } else {
+      announced_ = size;
+      FrontCall::OnMessageStart(bytes_ + size);
+    }
+  }
+
+  void OnHalfClose() override {
+    is_half_closed_ = true;
+    if (const std::shared_ptr<Call> inner = inner_) {
+      inner->OnHalfClose();
+    }
+  }
+
+  void OnWritable() override {
+    if (const std::shared_ptr<Call> inner = inner_) {
+      inner->OnWritable();
+    }
+  }
+
+ private:
+  static constexpr size_t kBytesPerMessage = 64;
+
+  absl::Status Handle(std::string_view message) override {
+    if (const std::shared_ptr<Call> inner = inner_) {
+      inner->OnMessage(message);
+      return absl::OkStatus();
+    }
+    announced_ = 0;
+    bytes_ += message.size() + kBytesPerMessage;
+    messages_.emplace_back(message);
+    return Charge({1, bytes_});
+  }
+
+  void OnEnded() override {
+    if (const std::shared_ptr<Call> inner = std::exchange(inner_, nullptr)) {
+      inner->OnCancel();
+    }
+  }
+
+  void Decide() {
+    absl::StatusOr<Grant> admitted =
+        context().access.Admit(head_, context().host.ReadClock().wall_ms);
+    if (!admitted.ok()) {
+      Finish(admitted.status());
+      return;
+    }
+    // From here on, the real call is charged and reviewed.
+    Detach();
+    inner_ = context().open(head_, *std::move(admitted), *this);
+    for (const std::string& message : std::exchange(messages_, {})) {
+      if (!has_ended()) {
+        OnMessageStart(message.size());
+      }
+      if (!has_ended()) {
+        OnMessage(message);
+      }
+    }
+    if (!has_ended() && announced_ > 0) {
+      OnMessageStart(announced_);
+    }
+    if (!has_ended() && is_half_closed_) {
+      OnHalfClose();
+    }
+  }
+
+  // CallSink, for the real call.
+  void Send(std::string message) override { sink().Send(std::move(message)); }
+  void BeginMessage(size_t size) override { sink().BeginMessage(size); }
+  void SendPart(std::string part) override { sink().SendPart(std::move(part)); }
+  bool IsWritable() const override { return sink().IsWritable(); }
+  void Finish(const absl::Status& status) override {
+    inner_.reset();
+    FrontCall::Finish(status);
+  }
+
+  const CallHead head_;
+  std::vector<std::string> messages_;
+  size_t bytes_ = 0;
+  size_t announced_ = 0;  // the size of a request that has not arrived in full
+  bool is_half_closed_ = false;
+  std::shared_ptr<Call> inner_;
+};
+
+}  // namespace
+
+std::shared_ptr<FrontCall> MakeDeferredCall(FrontCall::Start start) {
+  CallHead head = start.head;
+  const auto call = std::make_shared<DeferredCall>(std::move(head), std::move(start));
+  call->Begin();
+  return call;
+}
+
+}  // namespace kvorum::etcd

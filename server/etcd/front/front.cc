@@ -1,0 +1,215 @@
+#include "server/etcd/front/front.h"
+
+#include <utility>
+
+#include "server/base/overloaded.h"
+#include "server/etcd/api/errors.h"
+#include "server/etcd/front/calls.h"
+#include "server/etcd/front/context.h"
+
+namespace kvorum::etcd {
+namespace {
+
+constexpr Duration kTickInterval = std::chrono::milliseconds(500);
+
+using CallFactory = std::shared_ptr<FrontCall> (*)(FrontCall::Start);
+
+CallFactory FactoryOf(Method method) {
+  switch (method) {
+    case Method::kRange:
+    case Method::kRangeStream:
+      return &MakeRangeCall;
+    case Method::kPut:
+    case Method::kDeleteRange:
+    case Method::kTxn:
+      return &MakeTxnCall;
+    case Method::kWatch:
+      return &MakeWatchCall;
+    case Method::kLeaseGrant:
+    case Method::kLeaseRevoke:
+    case Method::kLeaseKeepAlive:
+    case Method::kLeaseTimeToLive:
+    case Method::kLeaseLeases:
+      return &MakeLeaseCall;
+    case Method::kLock:
+    case Method::kUnlock:
+    case Method::kCampaign:
+    case Method::kProclaim:
+    case Method::kLeader:
+    case Method::kObserve:
+    case Method::kResign:
+      return &MakeLockCall;
+    case Method::kSnapshot:
+      return &MakeSnapshotCall;
+    case Method::kAuthenticate:
+      return &MakeLoginCall;
+    case Method::kCompact:
+    case Method::kMemberList:
+    case Method::kAlarm:
+    case Method::kStatus:
+    case Method::kDefragment:
+    case Method::kAuthStatus:
+    case Method::kHealth:
+      break;
+  }
+  return &MakeMaintenanceCall;
+}
+
+std::shared_ptr<Call> StartCall(Context& context, CallFactory make, const CallHead& head,
+                                Grant grant, CallSink& sink) {
+  const tenants::Tenant* tenant = context.member.view.tenants->Find(grant.tenant);
+  absl::StatusOr<Budget::Lease> lease = tenant == nullptr
+                                            ? context.login_budget.Acquire({head.address})
+                                            : context.call_budget.Acquire({OwnerOf(*tenant)});
+  if (tenant != nullptr) {
+    TenantCounters& counters = context.counters[grant.tenant];
+    ++(lease.ok() ? counters.calls : counters.refusals);
+  }
+  if (!lease.ok()) {
+    sink.Finish(ToStatus(Error::kTooManyRequests));
+    return nullptr;
+  }
+  return make({context, head, std::move(grant), *std::move(lease), sink});
+}
+
+// Calls `visit` with each unfinished call. It may end any of them.
+template <typename Visitor>
+void VisitCalls(Context& context, const Visitor& visit) {
+  for (auto at = context.calls.begin(); at != context.calls.end();) {
+    const uint64_t serial = at->first;
+    const std::shared_ptr<FrontCall> call = at->second->shared_from_this();
+    visit(*call);
+    at = context.calls.upper_bound(serial);
+  }
+}
+
+}  // namespace
+
+Front::Front(FrontConfig config, Backend& backend, Host& host, Random random)
+    : context_(std::make_unique<Context>(std::move(config), backend, host, random)) {
+  context_->open = [this](const CallHead& head, Grant grant, CallSink& sink) {
+    return StartCall(*context_, FactoryOf(head.method), head, std::move(grant), sink);
+  };
+}
+
+Front::~Front() {
+  BeginShutdown();
+  VisitCalls(*context_, [](FrontCall& call) { call.OnCancel(); });
+}
+
+void Front::Start() {
+  context_->host.RunAfter(kTickInterval, [this] { Tick(); });
+}
+
+void Front::BeginShutdown() { context_->member.is_stopping = true; }
+
+std::shared_ptr<Call> Front::Open(CallHead head, CallSink& sink) {
+  const Now now = context_->host.ReadClock();
+  if (const absl::Status status = context_->member.CheckAvailable(now.now, head.requires_leader);
+      !status.ok()) {
+    sink.Finish(status);
+    return nullptr;
+  }
+  if (head.method == Method::kHealth || head.method == Method::kAuthenticate) {
+    return context_->open(head, {}, sink);
+  }
+  absl::StatusOr<Grant> grant = context_->access.Admit(head, now.wall_ms);
+  return grant.ok() ? context_->open(head, *std::move(grant), sink)
+                    : StartCall(*context_, &MakeDeferredCall, head, {}, sink);
+}
+
+void Front::OnFacts(std::vector<Fact> facts) {
+  Member& member = context_->member;
+  const CommittedView before = member.view;
+  const bool was_superseded = member.freshness.is_superseded;
+  for (Fact& fact : facts) {
+    std::visit(Overloaded{[&](CommittedView& view) { member.view = std::move(view); },
+                          [&](publish::LeaderView& leader) { member.leader = std::move(leader); },
+                          [&](Voters& voters) { member.voters = std::move(voters.ids); },
+                          [&](publish::Freshness& freshness) {
+                            member.freshness = freshness;
+                            member.has_caught_up = member.has_caught_up || freshness.is_confirmed;
+                          },
+                          [](auto&) {}},
+               fact);
+  }
+  if (member.view.tenants->settings_hash != before.tenants->settings_hash ||
+      member.view.acls != before.acls || member.freshness.is_superseded != was_superseded) {
+    const TimePoint now = context_->host.ReadClock().now;
+    VisitCalls(*context_, [now](FrontCall& call) { call.Review(now); });
+  }
+  if (member.view.tenants != before.tenants) {
+    context_->watches.OnImage(*member.view.tenants);
+  }
+  context_->reads.OnApplied(member.view.provenance.end_offset);
+  context_->leases.OnApplied(member.view.provenance.end_offset);
+  for (Fact& fact : facts) {
+    if (auto* write = std::get_if<WriteFinished>(&fact)) {
+      context_->writes.OnFinished(std::move(*write));
+    } else if (const auto* barrier = std::get_if<BarrierFinished>(&fact)) {
+      OnBarrier(*barrier);
+    }
+  }
+  context_->EndTurn();
+}
+
+void Front::OnBarrier(const BarrierFinished& finished) {
+  Context& context = *context_;
+  BarrierRounds& rounds = finished.kind == BarrierKind::kRead ? context.reads : context.leases;
+  if (!rounds.OnFinished(finished.response, context.member.view.provenance.end_offset)) {
+    context.host.RunAfter(BarrierRounds::kRetryPause, [&rounds] {
+      rounds.Resume();
+      rounds.Flush();
+    });
+  }
+}
+
+void Front::Tick() {
+  Start();
+  const TimePoint now = context_->host.ReadClock().now;
+  if (const bool is_stale = context_->member.freshness.is_stale(now);
+      !std::exchange(was_stale_, is_stale) && is_stale) {
+    VisitCalls(*context_, [now](FrontCall& call) { call.Review(now); });
+  }
+  VisitCalls(*context_, [now](FrontCall& call) { call.OnTick(now); });
+  context_->reads.OnApplied(context_->member.view.provenance.end_offset);
+  context_->leases.OnApplied(context_->member.view.provenance.end_offset);
+  TrackRevisions(now);
+}
+
+void Front::TrackRevisions(TimePoint now) {
+  constexpr Duration kSampleInterval = std::chrono::seconds(10);
+  constexpr size_t kMaxSamples = 360;
+  const TenantsImage& image = *context_->member.view.tenants;
+  std::erase_if(context_->counters,
+                [&image](const auto& entry) { return image.Find(entry.first) == nullptr; });
+  for (const auto& [id, tenant] : image.by_id) {
+    auto& times = context_->counters[id].revision_times;
+    const tenants::Keyspace& keyspace = tenant->keyspace;
+    if (times.empty() || (keyspace.revision() > times.back().second &&
+                          now >= times.back().first + kSampleInterval)) {
+      times.emplace_back(now, keyspace.revision());
+    }
+    while (times.size() > 1 && times.front().second < keyspace.compacted()) {
+      times.pop_front();
+    }
+    if (times.size() > kMaxSamples) {
+      times.erase(times.begin() + 1);  // the age is then too low, but above an hour
+    }
+  }
+}
+
+std::vector<TenantActivity> Front::DescribeTenants() const {
+  const TimePoint now = context_->host.ReadClock().now;
+  std::vector<TenantActivity> all;
+  for (const auto& [name, id] : context_->member.view.tenants->by_name) {
+    const TenantCounters& counters = context_->counters[id];
+    const auto& times = counters.revision_times;
+    all.push_back({name, counters.calls, counters.refusals, counters.watches,
+                   counters.cancelled_watches,
+                   times.empty() ? Duration() : now - times.front().first});
+  }
+  return all;
+}
+
+}  // namespace kvorum::etcd

@@ -1,0 +1,55 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "server/base/random.h"
+#include "server/etcd/api/call.h"
+#include "server/etcd/front/ports.h"
+
+namespace kvorum::etcd {
+
+struct Context;
+
+// What this member has seen of one tenant, for the metrics.
+struct TenantActivity {
+  std::string name;
+  int64_t calls = 0;
+  int64_t refusals = 0;
+  int64_t watches = 0;
+  int64_t cancelled_watches = 0;
+  // For how long this member has known the oldest revision that can be read.
+  Duration history_age = {};
+};
+
+// Implements etcd's semantics on the committed images and the results that the node passes to it.
+// It is deterministic, and runs on one loop, which must not run its tasks once it is destroyed.
+class Front final : public Service {
+ public:
+  Front(FrontConfig config, Backend& backend, Host& host, Random random);
+  ~Front() override;
+  Front(const Front&) = delete;
+  Front& operator=(const Front&) = delete;
+
+  // Starts the timer. Call it on the loop.
+  void Start();
+  // Says that the calls which end from now on were not given up by their clients.
+  void BeginShutdown();
+
+  std::shared_ptr<Call> Open(CallHead head, CallSink& sink) override;
+  void OnFacts(std::vector<Fact> facts);
+
+  std::vector<TenantActivity> DescribeTenants() const;
+
+ private:
+  void Tick();
+  void OnBarrier(const BarrierFinished& finished);
+  void TrackRevisions(TimePoint now);
+
+  const std::unique_ptr<Context> context_;
+  bool was_stale_ = false;
+};
+
+}  // namespace kvorum::etcd

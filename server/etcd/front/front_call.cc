@@ -1,0 +1,193 @@
+#include "server/etcd/front/front_call.h"
+
+#include <utility>
+
+#include "server/base/status_macros.h"
+#include "server/etcd/api/errors.h"
+
+namespace kvorum::etcd {
+
+FrontCall::FrontCall(Start start)
+    : context_(start.context),
+      method_(start.head.method),
+      requires_leader_(start.head.requires_leader),
+      grant_(std::move(start.grant)),
+      serial_(++context_.last_serial),
+      started_(context_.host.ReadClock().now),
+      lease_(std::move(start.lease)),
+      sink_(&start.sink) {
+  context_.calls.emplace_hint(context_.calls.end(), serial_, this);
+}
+
+FrontCall::~FrontCall() {
+  if (!has_ended()) {
+    context_.calls.erase(serial_);
+  }
+}
+
+const tenants::Tenant& FrontCall::tenant() const {
+  return *context_.member.view.tenants->Find(grant_.tenant);
+}
+
+std::string_view FrontCall::owner() const { return OwnerOf(tenant()); }
+
+etcdserverpb::ResponseHeader FrontCall::CurrentHeader() const {
+  return context_.member.MakeHeader(grant_.tenant, keyspace().revision());
+}
+
+absl::Status FrontCall::Parse(std::string_view message, google::protobuf::MessageLite& request) {
+  return request.ParseFromArray(message.data(), static_cast<int>(message.size()))
+             ? absl::OkStatus()
+             : absl::InternalError("grpc: the request is not a valid protobuf message");
+}
+
+absl::Status FrontCall::Charge(Amount amount) {
+  return lease_.TryResize(amount).ok() ? absl::OkStatus() : ToStatus(Error::kTooManyRequests);
+}
+
+void FrontCall::OnMessageStart(size_t size) {
+  if (const absl::Status status = Charge({lease_.amount().count, size}); !status.ok()) {
+    Finish(status);
+  }
+}
+
+void FrontCall::OnMessage(std::string_view message) {
+  const std::shared_ptr<FrontCall> self = shared_from_this();
+  if (const absl::Status status = Handle(message); !status.ok()) {
+    Finish(status);
+  }
+}
+
+void FrontCall::OnWritable() {
+  if (is_draining_) {
+    Finish(absl::OkStatus());
+  } else {
+    Schedule();
+  }
+}
+
+void FrontCall::OnCancel() {
+  const std::shared_ptr<FrontCall> self = shared_from_this();
+  if (!has_ended()) {
+    was_cancelled_ = true;
+    End(absl::StatusCode::kCancelled);
+  }
+}
+
+void FrontCall::Review(TimePoint now) {
+  absl::Status status = context_.member.CheckAvailable(now, requires_leader_);
+  if (status.ok() && grant_.tenant != 0) {
+    status = context_.access.Check(grant_, /*writes=*/false);
+  }
+  if (status.ok()) {
+    return;
+  }
+  // A write that is on its way may still be executed, which only a timeout admits.
+  Finish(write_cancelled_ != nullptr ? ToStatus(Error::kTimeout) : status);
+}
+
+void FrontCall::OnTick(TimePoint now) {
+  if (now >= deadline_) {
+    Finish(ToStatus(Error::kTimeout));
+  }
+}
+
+void FrontCall::Finish(const absl::Status& status) {
+  if (has_ended()) {
+    return;
+  }
+  const std::shared_ptr<FrontCall> self = shared_from_this();
+  if (grant_.tenant != 0 && absl::IsResourceExhausted(status)) {
+    ++context_.counters[grant_.tenant].refusals;
+  }
+  CallSink& sink = *sink_;
+  End(status.code());
+  sink.Finish(status);
+}
+
+void FrontCall::End(absl::StatusCode code) {
+  sink_ = nullptr;
+  has_ended_.Set();
+  if (write_cancelled_ != nullptr) {
+    write_cancelled_->Set();
+  }
+  context_.calls.erase(serial_);
+  context_.host.OnCallEnded(method_, code, context_.host.ReadClock().now - started_);
+  OnEnded();
+}
+
+void FrontCall::Detach() {
+  lease_.Release();
+  context_.calls.erase(serial_);
+}
+
+void FrontCall::Schedule() {
+  context_.scheduler.Add(grant_.tenant, shared_from_this());
+  context_.RequestTurnEnd();
+}
+
+void FrontCall::Reply(std::string message) {
+  constexpr size_t kLargeResponseBytes = size_t{64} << 10;
+  const size_t size = message.size();
+  ClearDeadline();
+  sink_->Send(std::move(message));
+  if (size < kLargeResponseBytes || sink_->IsWritable()) {
+    Finish(absl::OkStatus());
+    return;
+  }
+  lease_.Resize({1, size});
+  is_draining_ = true;
+}
+
+void FrontCall::SetDeadline(Duration timeout) {
+  deadline_ = context_.host.ReadClock().now + timeout;
+}
+
+void FrontCall::WhenCurrent(std::function<void()> then) {
+  SetDeadline();
+  // The flag keeps the call alive, because it shares the call's ownership.
+  context_.reads.Add({.is_cancelled = {shared_from_this(), &has_ended_},
+                      .done = [this, then = std::move(then)](const v1::LeaseAnswer&) {
+                        ClearDeadline();
+                        then();
+                      }});
+  context_.RequestTurnEnd();
+}
+
+void FrontCall::AskLease(tenants::LeaseId lease, bool renews,
+                         std::function<void(const v1::LeaseAnswer&)> then) {
+  v1::LeaseQuery query;
+  query.set_tenant_id(grant_.tenant);
+  query.set_principal(grant_.principal);
+  query.set_lease_id(lease);
+  query.set_renews(renews);
+  context_.leases.Add({.is_cancelled = {shared_from_this(), &has_ended_},
+                       .lease = std::move(query),
+                       .waits_for_image = !renews,
+                       .done = std::move(then)});
+  context_.RequestTurnEnd();
+}
+
+absl::Status FrontCall::Write(v1::TenantWrite write,
+                              std::function<void(const v1::TenantOutcome&)> then) {
+  KVORUM_RETURN_IF_ERROR(context_.access.Check(grant_, /*writes=*/true));
+  write.set_tenant_id(grant_.tenant);
+  write.set_principal(grant_.principal);
+  // The node loop may be the last to hold this flag, so it must not own the call.
+  write_cancelled_ = std::make_shared<OneWayFlag>();
+  context_.writes.Add(
+      std::move(write), write_cancelled_,
+      [this, self = shared_from_this(), then = std::move(then)](const auto& result) {
+        if (!result.has_value()) {
+          Finish(ToStatus(Error::kTimeout));
+        } else if (result->error() != v1::TENANT_ERROR_NONE) {
+          Finish(ToStatus(result->error()));
+        } else if (!has_ended()) {
+          then(result->outcome());
+        }
+      });
+  context_.RequestTurnEnd();
+  return absl::OkStatus();
+}
+
+}  // namespace kvorum::etcd

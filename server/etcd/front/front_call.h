@@ -1,0 +1,128 @@
+#pragma once
+
+#include <google/protobuf/message_lite.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "server/base/budget.h"
+#include "server/base/one_way_flag.h"
+#include "server/etcd/api/call.h"
+#include "server/etcd/front/context.h"
+#include "server/metadata/tenants/tenant.h"
+
+namespace kvorum::etcd {
+
+// What every call of the front has: its tenant, its place in the budget, and the ways to wait for
+// the leader. Front ends a call whose tenant or binding goes away, so an unfinished call always
+// finds its tenant in the newest image.
+class FrontCall : public Call, public Task, public std::enable_shared_from_this<FrontCall> {
+ public:
+  static constexpr Duration kCallTimeout = std::chrono::seconds(7);  // as in etcd
+
+  struct Start {
+    Context& context;
+    const CallHead& head;
+    Grant grant;
+    Budget::Lease lease;
+    CallSink& sink;
+  };
+
+  explicit FrontCall(Start start);
+  ~FrontCall() override;
+  FrontCall(const FrontCall&) = delete;
+  FrontCall& operator=(const FrontCall&) = delete;
+
+  void OnMessageStart(size_t size) override;
+  void OnMessage(std::string_view message) final;
+  void OnHalfClose() override {}
+  void OnWritable() override;
+  void OnCancel() final;
+
+  // Ends the call if it has lost its permission, or if this member can no longer serve it.
+  void Review(TimePoint now);
+  // Is called about twice a second.
+  virtual void OnTick(TimePoint now);
+
+  // Does nothing if the call has ended.
+  void Finish(const absl::Status& status);
+  void Schedule();
+
+ protected:
+  // Handles one request. An error finishes the call.
+  virtual absl::Status Handle(std::string_view message) = 0;
+  // Is called once, when the call has been finished or cancelled.
+  virtual void OnEnded() {}
+
+  static absl::Status Parse(std::string_view message, google::protobuf::MessageLite& request);
+
+  bool has_ended() const { return sink_ == nullptr; }
+  // Returns true if the gateway has ended the call, usually because the client has gone.
+  bool was_cancelled() const { return was_cancelled_; }
+  // These four require that the call has not ended.
+  CallSink& sink() const { return *sink_; }
+  const tenants::Tenant& tenant() const;
+  const tenants::Keyspace& keyspace() const { return tenant().keyspace; }
+  etcdserverpb::ResponseHeader CurrentHeader() const;
+
+  Context& context() const { return context_; }
+  Method method() const { return method_; }
+  const Grant& grant() const { return grant_; }
+  std::string_view owner() const;  // in the budgets
+
+  // Changes what the call holds of its budget, or returns etcd's "too many requests".
+  absl::Status Charge(Amount amount);
+  // Sends the only response. The call keeps its place in the budget until a large one has drained.
+  void Reply(std::string message);
+  void Reply(const google::protobuf::MessageLite& response) { Reply(response.SerializeAsString()); }
+  // Finishes the call with "request timed out", unless it is cleared or set again in time.
+  void SetDeadline(Duration timeout = kCallTimeout);
+  void ClearDeadline() { deadline_ = kNever; }
+
+  // These call `then` later, unless the call has ended. The first waits until the image has every
+  // write that had completed when it was called.
+  void WhenCurrent(std::function<void()> then);
+  void AskLease(tenants::LeaseId lease, bool renews,
+                std::function<void(const v1::LeaseAnswer&)> then);
+  // An error finishes the call. `write` needs no tenant and no principal.
+  absl::Status Write(v1::TenantWrite write, std::function<void(const v1::TenantOutcome&)> then);
+  // Writes, and then replies with `response` under the header of the write's revision.
+  template <typename Response>
+  absl::Status WriteAndReply(v1::TenantWrite write, Response response) {
+    return Write(std::move(write), [this, response](const v1::TenantOutcome& outcome) mutable {
+      *response.mutable_header() = context_.member.MakeHeader(grant_.tenant, outcome.revision());
+      Reply(response);
+    });
+  }
+
+  // Gives up the call's place in the budget, and its reviews and ticks.
+  void Detach();
+
+ private:
+  void End(absl::StatusCode code);
+
+  Context& context_;
+  const Method method_;
+  const bool requires_leader_;
+  const Grant grant_;
+  const uint64_t serial_;
+  const TimePoint started_;
+  Budget::Lease lease_;
+  CallSink* sink_;
+  OneWayFlag has_ended_;
+  std::shared_ptr<OneWayFlag> write_cancelled_;  // null unless the call has sent a write
+  TimePoint deadline_ = kNever;
+  bool is_draining_ = false;
+  bool was_cancelled_ = false;
+};
+
+// Returns the name under which a tenant is charged in the budgets.
+inline std::string_view OwnerOf(const tenants::Tenant& tenant) { return tenant.settings->name(); }
+
+}  // namespace kvorum::etcd

@@ -1,0 +1,158 @@
+#include <algorithm>
+#include <utility>
+
+#include "server/base/status_macros.h"
+#include "server/etcd/api/errors.h"
+#include "server/etcd/front/calls.h"
+#include "server/metadata/tenants/tenant_writes.h"
+
+namespace kvorum::etcd {
+namespace {
+
+class LeaseCall final : public FrontCall {
+ public:
+  using FrontCall::FrontCall;
+
+  void OnHalfClose() override {
+    is_half_closed_ = true;
+    if (method() == Method::kLeaseKeepAlive && renewals_ == 0) {
+      Finish(absl::OkStatus());
+    }
+  }
+
+ private:
+  absl::Status Handle(std::string_view message) override {
+    switch (method()) {
+      case Method::kLeaseGrant:
+        return GrantLease(message);
+      case Method::kLeaseRevoke:
+        return Revoke(message);
+      case Method::kLeaseKeepAlive:
+        return Renew(message);
+      case Method::kLeaseTimeToLive:
+        return Describe(message);
+      default:
+        WhenCurrent([this] { List(); });
+        return absl::OkStatus();
+    }
+  }
+
+  absl::Status GrantLease(std::string_view message) {
+    etcdserverpb::LeaseGrantRequest request;
+    KVORUM_RETURN_IF_ERROR(Parse(message, request));
+    if (request.ttl() > tenants::kMaxLeaseSeconds) {
+      return ToStatus(Error::kLeaseTtlTooLarge);
+    }
+    etcdserverpb::LeaseGrantResponse response;
+    response.set_ttl(std::max(request.ttl(), tenants::kMinLeaseSeconds));
+    response.set_id(request.id());
+    while (response.id() == 0) {
+      response.set_id(static_cast<int64_t>(context().random.Next() >> 1U));
+    }
+    v1::TenantWrite write;
+    write.mutable_grant()->set_lease_id(response.id());
+    write.mutable_grant()->set_ttl_seconds(response.ttl());
+    return WriteAndReply(std::move(write), std::move(response));
+  }
+
+  absl::Status Revoke(std::string_view message) {
+    etcdserverpb::LeaseRevokeRequest request;
+    KVORUM_RETURN_IF_ERROR(Parse(message, request));
+    v1::TenantWrite write;
+    write.set_revoke_lease(request.id());
+    return WriteAndReply(std::move(write), etcdserverpb::LeaseRevokeResponse());
+  }
+
+  absl::Status Renew(std::string_view message) {
+    constexpr size_t kMaxUnreadRenewals = 100'000;
+    etcdserverpb::LeaseKeepAliveRequest request;
+    KVORUM_RETURN_IF_ERROR(Parse(message, request));
+    KVORUM_RETURN_IF_ERROR(context().access.Check(grant(), /*writes=*/true));
+    unread_ = sink().IsWritable() ? 0 : unread_ + 1;
+    if (unread_ > kMaxUnreadRenewals) {
+      return ToStatus(Error::kTooManyRequests);
+    }
+    KVORUM_RETURN_IF_ERROR(Charge({renewals_ + 1, 0}));
+    if (renewals_++ == 0) {
+      SetDeadline();
+    }
+    AskLease(request.id(), /*renews=*/true,
+             [this, id = request.id()](const v1::LeaseAnswer& answer) { OnRenewed(id, answer); });
+    return absl::OkStatus();
+  }
+
+  // An unknown lease is no error.
+  bool FailIfRefused(const v1::LeaseAnswer& answer) {
+    if (answer.error() != v1::TENANT_ERROR_NONE &&
+        answer.error() != v1::TENANT_ERROR_LEASE_NOT_FOUND) {
+      Finish(ToStatus(answer.error()));
+    }
+    return has_ended();
+  }
+
+  void OnRenewed(tenants::LeaseId id, const v1::LeaseAnswer& answer) {
+    if (FailIfRefused(answer)) {
+      return;
+    }
+    etcdserverpb::LeaseKeepAliveResponse response;
+    *response.mutable_header() = CurrentHeader();
+    response.set_id(id);
+    response.set_ttl(answer.ttl_seconds());
+    sink().Send(response.SerializeAsString());
+    Charge({std::max<size_t>(--renewals_, 1), 0}).IgnoreError();
+    if (renewals_ > 0) {
+      SetDeadline();
+    } else if (is_half_closed_) {
+      Finish(absl::OkStatus());
+    } else {
+      ClearDeadline();
+    }
+  }
+
+  absl::Status Describe(std::string_view message) {
+    etcdserverpb::LeaseTimeToLiveRequest request;
+    KVORUM_RETURN_IF_ERROR(Parse(message, request));
+    SetDeadline();
+    AskLease(request.id(), /*renews=*/false, [this, request](const v1::LeaseAnswer& answer) {
+      if (FailIfRefused(answer)) {
+        return;
+      }
+      etcdserverpb::LeaseTimeToLiveResponse response;
+      *response.mutable_header() = CurrentHeader();
+      response.set_id(request.id());
+      response.set_ttl(-1);
+      // The lease can have ended since the leader answered.
+      const tenants::Lease* lease = keyspace().leases().Find(request.id());
+      if (answer.error() == v1::TENANT_ERROR_NONE && lease != nullptr) {
+        response.set_ttl(answer.remaining_seconds());
+        response.set_grantedttl(answer.ttl_seconds());
+        for (auto at = lease->keys.begin(); request.keys() && at != lease->keys.end(); ++at) {
+          response.add_keys()->assign(at->key);
+        }
+      }
+      Reply(response);
+    });
+    return absl::OkStatus();
+  }
+
+  void List() {
+    etcdserverpb::LeaseLeasesResponse response;
+    *response.mutable_header() = CurrentHeader();
+    for (const auto& entry : keyspace().leases()) {
+      response.add_leases()->set_id(entry.key);
+    }
+    Reply(response);
+  }
+
+  size_t renewals_ = 0;  // that wait for the leader
+  size_t unread_ = 0;    // renewals since the client last read its responses
+  bool is_half_closed_ = false;
+};
+
+}  // namespace
+
+std::shared_ptr<FrontCall> MakeLeaseCall(FrontCall::Start start) {
+  return std::make_shared<LeaseCall>(std::move(start));
+}
+
+}  // namespace kvorum::etcd

@@ -1,0 +1,132 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/base/status_macros.h"
+#include "server/etcd/api/errors.h"
+#include "server/etcd/front/calls.h"
+
+namespace kvorum::etcd {
+namespace {
+
+class MaintenanceCall final : public FrontCall {
+ public:
+  using FrontCall::FrontCall;
+
+ private:
+  absl::Status Handle(std::string_view message) override {
+    switch (method()) {
+      case Method::kCompact:
+        return Compact(message);
+      case Method::kMemberList:
+        ListMembers();
+        break;
+      case Method::kStatus:
+        ReportStatus();
+        break;
+      case Method::kAlarm:
+        return Alarm(message);
+      case Method::kAuthStatus:
+        ReportAuthStatus();
+        break;
+      case Method::kHealth:
+        WhenCurrent([this] { Reply(std::string()); });
+        break;
+      default:
+        ReplyWithHeader(etcdserverpb::DefragmentResponse());
+        break;
+    }
+    return absl::OkStatus();
+  }
+
+  template <typename Response>
+  void ReplyWithHeader(Response response) {
+    *response.mutable_header() = CurrentHeader();
+    Reply(response);
+  }
+
+  absl::Status Compact(std::string_view message) {
+    etcdserverpb::CompactionRequest request;
+    KVORUM_RETURN_IF_ERROR(Parse(message, request));
+    v1::TenantWrite write;
+    write.set_compact_revision(request.revision());
+    return WriteAndReply(std::move(write), etcdserverpb::CompactionResponse());
+  }
+
+  bool IsVoter(NodeId node) const { return std::ranges::count(context().member.voters, node) > 0; }
+
+  void ListMembers() {
+    const Member& member = context().member;
+    const NodeId self = member.config.node_id;
+    std::vector<NodeId> nodes = member.voters;
+    if (!IsVoter(self)) {
+      nodes.push_back(self);
+    }
+    etcdserverpb::MemberListResponse response;
+    for (const NodeId node : nodes) {
+      etcdserverpb::Member& listed = *response.add_members();
+      listed.set_id(MemberIdOf(node));
+      listed.set_name(fmt::format("kvorum-{}", node));
+      listed.set_islearner(!IsVoter(node));
+      if (const std::string* url = node == self
+                                       ? &member.config.url
+                                       : member.view.tenants->member_urls.Find(node.value())) {
+        listed.add_clienturls(*url);
+      }
+    }
+    ReplyWithHeader(std::move(response));
+  }
+
+  void ReportStatus() {
+    const Member& member = context().member;
+    const v1::TenantRecord& settings = *tenant().settings;
+    const Offset applied = member.view.provenance.end_offset;
+    etcdserverpb::StatusResponse response;
+    response.set_version(kServedVersion);
+    response.set_storageversion(kServedVersion);
+    response.set_dbsize(keyspace().bytes() + keyspace().history_bytes());
+    response.set_dbsizeinuse(response.dbsize());
+    response.set_dbsizequota(settings.max_bytes() + settings.max_history_bytes());
+    response.set_raftindex(std::max(applied, member.leader.high_watermark).value());
+    response.set_raftappliedindex(applied.value());
+    response.set_raftterm(CurrentHeader().raft_term());
+    response.set_islearner(!IsVoter(member.config.node_id));
+    response.mutable_downgradeinfo();
+    if (member.leader.leader_id.has_value()) {
+      response.set_leader(MemberIdOf(*member.leader.leader_id));
+    } else {
+      response.add_errors(std::string(ToText(Error::kNoLeader)));
+    }
+    ReplyWithHeader(std::move(response));
+  }
+
+  absl::Status Alarm(std::string_view message) {
+    etcdserverpb::AlarmRequest request;
+    KVORUM_RETURN_IF_ERROR(Parse(message, request));
+    if (request.action() == etcdserverpb::AlarmRequest::ACTIVATE) {
+      return absl::UnimplementedError(
+          "kvorum: tenants have no alarms; to stop writes, run `kvorumctl tenant bind "
+          "--read-only`");
+    }
+    ReplyWithHeader(etcdserverpb::AlarmResponse());
+    return absl::OkStatus();
+  }
+
+  void ReportAuthStatus() {
+    etcdserverpb::AuthStatusResponse response;
+    response.set_enabled(context().member.view.tenants->password_count > 0);
+    response.set_authrevision(1);
+    ReplyWithHeader(std::move(response));
+  }
+};
+
+}  // namespace
+
+std::shared_ptr<FrontCall> MakeMaintenanceCall(FrontCall::Start start) {
+  return std::make_shared<MaintenanceCall>(std::move(start));
+}
+
+}  // namespace kvorum::etcd

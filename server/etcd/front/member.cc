@@ -1,0 +1,84 @@
+#include "server/etcd/front/member.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "server/etcd/api/errors.h"
+#include "server/etcd/front/wire.h"
+#include "server/metadata/tenants/tenant_writes.h"
+
+namespace kvorum::etcd {
+
+absl::Status Member::CheckAvailable(TimePoint now, bool requires_leader) const {
+  const bool is_available =
+      has_caught_up && !freshness.is_superseded && !(requires_leader && freshness.is_stale(now));
+  return is_available ? absl::OkStatus() : ToStatus(Error::kNoLeader);
+}
+
+etcdserverpb::ResponseHeader Member::MakeHeader(TenantId tenant, tenants::Revision revision) const {
+  etcdserverpb::ResponseHeader header;
+  // With the generation in it, a client forgets the terms that it has seen before a restore.
+  header.set_cluster_id(tenants::HashNumbers({tenant, config.generation}));
+  header.set_member_id(MemberIdOf(config.node_id));
+  header.set_revision(revision);
+  header.set_raft_term(std::max(leader.epoch, view.provenance.last_epoch).value());
+  return header;
+}
+
+void Member::AppendHeader(TenantId tenant, tenants::Revision revision, std::string& out) const {
+  wire::AppendBytes(1, MakeHeader(tenant, revision).SerializeAsString(), out);
+}
+
+uint64_t MemberIdOf(NodeId node) {
+  constexpr uint64_t kPrefix = 0x6b76'0000'0000'0000;  // "kv"
+  return kPrefix | static_cast<uint32_t>(node.value());
+}
+
+absl::Status ToStatus(v1::TenantError error) {
+  switch (error) {
+    case v1::TENANT_ERROR_NONE:
+      return absl::OkStatus();
+    case v1::TENANT_ERROR_NOT_SERVING:
+      return ToStatus(Error::kNoLeader);
+    case v1::TENANT_ERROR_DENIED:
+      return ToStatus(Error::kPermissionDenied);
+    case v1::TENANT_ERROR_KEY_NOT_FOUND:
+      return ToStatus(Error::kKeyNotFound);
+    case v1::TENANT_ERROR_LEASE_NOT_FOUND:
+      return ToStatus(Error::kLeaseNotFound);
+    case v1::TENANT_ERROR_LEASE_EXISTS:
+      return ToStatus(Error::kLeaseExists);
+    case v1::TENANT_ERROR_COMPACTED:
+      return ToStatus(Error::kCompacted);
+    case v1::TENANT_ERROR_FUTURE_REVISION:
+      return ToStatus(Error::kFutureRevision);
+    case v1::TENANT_ERROR_NO_SPACE:
+      return ToStatus(Error::kNoSpace);
+    case v1::TENANT_ERROR_TOO_LARGE:
+      return ToStatus(Error::kRequestTooLarge);
+    case v1::TENANT_ERROR_DUPLICATE_KEY:
+      return ToStatus(Error::kDuplicateKey);
+    case v1::TENANT_ERROR_TOO_MANY_CHANGES:
+      return absl::InvalidArgumentError(
+          fmt::format("kvorum: one request can change at most {} keys; delete smaller ranges",
+                      tenants::kMaxChangesPerRevision));
+    case v1::TENANT_ERROR_TOO_MANY_COMPARED_KEYS:
+      return absl::InvalidArgumentError(
+          fmt::format("kvorum: one transaction can compare at most {} keys; use smaller ranges",
+                      tenants::kMaxComparedKeys));
+    case v1::TENANT_ERROR_LEASE_FULL:
+      return absl::FailedPreconditionError(
+          fmt::format("kvorum: a lease can hold at most {} keys; use another lease",
+                      tenants::kMaxChangesPerRevision));
+    case v1::TENANT_ERROR_TOO_MANY_LEASES:
+      return absl::ResourceExhaustedError(
+          "kvorum: the tenant or the cluster has reached its limit of leases; revoke some, or run "
+          "`kvorumctl tenant alter`");
+    default:
+      return absl::UnknownError(fmt::format("kvorum: the leader refused the request with code {}",
+                                            static_cast<int>(error)));
+  }
+}
+
+}  // namespace kvorum::etcd

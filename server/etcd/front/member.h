@@ -1,0 +1,41 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "etcd/rpc.pb.h"
+#include "server/etcd/front/ports.h"
+#include "server/metadata/tenants/key_version.h"
+
+namespace kvorum::etcd {
+
+// The version of etcd that the listener reports. Clients switch features by it.
+inline constexpr char kServedVersion[] = "3.7.0";
+
+// What this member knows about itself and the cluster. Only Front changes it.
+struct Member {
+  FrontConfig config;
+  CommittedView view = CommittedView::Of(MetadataImage());
+  publish::LeaderView leader = {};
+  publish::Freshness freshness = {};
+  std::vector<NodeId> voters = {};
+  bool has_caught_up = false;  // since its start
+  bool is_stopping = false;
+
+  // Returns etcd's "no leader" unless this member may answer a call.
+  absl::Status CheckAvailable(TimePoint now, bool requires_leader) const;
+
+  etcdserverpb::ResponseHeader MakeHeader(TenantId tenant, tenants::Revision revision) const;
+  // Appends the same header as the first field of a response.
+  void AppendHeader(TenantId tenant, tenants::Revision revision, std::string& out) const;
+};
+
+// Returns etcd's id of a controller. It is never 0, and its hexadecimal form ends with the node id.
+uint64_t MemberIdOf(NodeId node);
+
+// Returns the status with which etcd reports the same error. One that etcd lacks has our own text.
+absl::Status ToStatus(v1::TenantError error);
+
+}  // namespace kvorum::etcd

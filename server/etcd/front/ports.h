@@ -1,0 +1,100 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "kvorum/v1/raft.pb.h"
+#include "server/base/budget.h"
+#include "server/base/one_way_flag.h"
+#include "server/base/time.h"
+#include "server/etcd/api/call.h"
+#include "server/metadata/metadata_image.h"
+#include "server/publish/committed_state.h"
+#include "server/publish/freshness.h"
+
+namespace kvorum::etcd {
+
+struct FrontConfig {
+  NodeId node_id;
+  uint64_t generation = 0;
+  std::string url;  // the advertised one
+  size_t max_request_bytes = size_t{3} << 19;
+  int max_txn_operations = 128;
+  // The work of one call before the next tenant's turn, in keys or in 256 bytes that are copied.
+  int64_t slice = 1'000;
+  BudgetRegistry* budgets = nullptr;  // optional
+};
+
+// The parts of a committed image that the front needs. It holds no others, so that the node can
+// keep changing those in place.
+struct CommittedView {
+  Provenance provenance;
+  int32_t metadata_level = 0;
+  SharedImage<TenantsImage> tenants;
+  SharedImage<AclsImage> acls;
+
+  static CommittedView Of(const MetadataImage& image) {
+    return {image.provenance(), image.features().metadata_level(),
+            std::get<SharedImage<TenantsImage>>(image.images()),
+            std::get<SharedImage<AclsImage>>(image.images())};
+  }
+};
+
+struct OutgoingWrite {
+  uint64_t id = 0;
+  v1::TenantWrite write;
+  std::shared_ptr<const OneWayFlag> is_cancelled;
+};
+
+struct WriteFinished {
+  uint64_t id = 0;
+  std::optional<v1::TenantWriteResult> result;  // nullopt if the outcome is unknown
+};
+
+enum class BarrierKind { kRead, kLeases };
+
+struct BarrierFinished {
+  BarrierKind kind = BarrierKind::kRead;
+  absl::StatusOr<v1::ReadBarrierResponse> response;
+};
+
+struct Voters {
+  std::vector<NodeId> ids;
+};
+
+// What the node tells the front. One queue carries them all, so a write's result never arrives
+// before the image that contains it.
+using Fact = std::variant<CommittedView, publish::LeaderView, publish::Freshness, Voters,
+                          WriteFinished, BarrierFinished>;
+
+// The node, as the front sees it. Each request ends in one Fact.
+class Backend {
+ public:
+  virtual ~Backend() = default;
+  virtual void Write(std::vector<OutgoingWrite> writes) = 0;
+  // Asks the leader for the offset that a read must reflect, and for the leases in `request`.
+  virtual void SendBarrier(BarrierKind kind, v1::ReadBarrierRequest request) = 0;
+};
+
+// The loop that the front runs on. No function calls the front before it returns.
+class Host {
+ public:
+  virtual ~Host() = default;
+  virtual Now ReadClock() = 0;
+  // Runs `task` after the pending network events.
+  virtual void Post(std::function<void()> task) = 0;
+  virtual void RunAfter(Duration delay, std::function<void()> task) = 0;
+  // Runs `work` off the loop, and then `done` on it with the result.
+  virtual void RunInBackground(std::function<bool()> work, std::function<void(bool)> done) = 0;
+  virtual void OnCallEnded(Method /*method*/, absl::StatusCode /*code*/, Duration /*elapsed*/) {}
+};
+
+}  // namespace kvorum::etcd

@@ -1,0 +1,170 @@
+#include "server/etcd/front/range_scan.h"
+
+#include <algorithm>
+#include <compare>
+#include <utility>
+
+#include "server/etcd/front/request_form.h"
+#include "server/metadata/tenants/range_reader.h"
+
+namespace kvorum::etcd {
+namespace {
+
+using etcdserverpb::RangeRequest;
+
+// etcd answers `keys_only` from an index that has no leases, unless it needs the values.
+wire::Detail DetailOf(const RangeRequest& options) {
+  if (!options.keys_only()) {
+    return wire::Detail::kAll;
+  }
+  return options.sort_target() == RangeRequest::VALUE ? wire::Detail::kNoValue
+                                                      : wire::Detail::kNoValueOrLease;
+}
+
+bool IsWithin(int64_t number, int64_t min, int64_t max) {
+  return (min == 0 || number >= min) && (max == 0 || number <= max);
+}
+
+}  // namespace
+
+RangeScan::RangeScan(const RangeRequest& options, tenants::KeyRange range, tenants::Place place)
+    : options_(options),
+      range_(range),
+      place_(place),
+      sorts_(options.sort_target() != RangeRequest::KEY ||
+             options.sort_order() == RangeRequest::DESCEND),
+      detail_(DetailOf(options)) {}
+
+bool RangeScan::Step(const tenants::Keyspace& keyspace, int64_t& budget) {
+  if (phase_ == Phase::kCollecting && options_.count_only()) {
+    BeginCounting(keyspace);
+  }
+  if (phase_ == Phase::kCollecting || phase_ == Phase::kCounting) {
+    Walk(keyspace, budget);
+  }
+  if (phase_ == Phase::kCorrecting) {
+    Correct(keyspace, budget);
+  }
+  if (phase_ == Phase::kSorting) {
+    for (; unsorted_ > 1 && budget > 0; --unsorted_, budget -= 2) {
+      std::pop_heap(keys_.begin(), keys_.begin() + static_cast<ptrdiff_t>(unsorted_),
+                    [this](const auto& a, const auto& b) { return Precedes(a, b); });
+    }
+    phase_ = unsorted_ > 1 ? Phase::kSorting : Phase::kDone;
+  }
+  return phase_ == Phase::kDone;
+}
+
+void RangeScan::Walk(const tenants::Keyspace& keyspace, int64_t& budget) {
+  tenants::RangeReader reader(keyspace, range_, place_, last_key_);
+  bool is_at_end = false;
+  while (reader.steps() < budget && phase_ != Phase::kCorrecting) {
+    if (!reader.Next()) {
+      is_at_end = true;
+      break;
+    }
+    if (const tenants::KeyVersion* version = reader.version()) {
+      ++count_;
+      if (phase_ == Phase::kCollecting && !Collect(*version)) {
+        BeginCounting(keyspace);
+      }
+    }
+  }
+  if (is_at_end) {
+    phase_ = Phase::kSorting;
+  } else if (reader.steps() > 0) {
+    last_key_ = reader.key();
+  }
+  budget -= reader.steps();
+}
+
+bool RangeScan::Collect(const tenants::KeyVersion& version) {
+  if (!Passes(version)) {
+    return true;
+  }
+  has_more_ = options_.limit() > 0 && std::cmp_equal(keys_.size(), options_.limit());
+  if (has_more_ && !sorts_) {
+    return false;
+  }
+  keys_.push_back(version);
+  bytes_ += wire::SizeOfKey(version, detail_);
+  if (!sorts_) {
+    return true;
+  }
+  const auto precedes = [this](const auto& a, const auto& b) { return Precedes(a, b); };
+  std::ranges::push_heap(keys_, precedes);
+  if (has_more_) {
+    std::ranges::pop_heap(keys_, precedes);
+    bytes_ -= wire::SizeOfKey(keys_.back(), detail_);
+    keys_.pop_back();
+  }
+  unsorted_ = keys_.size();
+  // Without an order and a filter, etcd sorts only the first keys, one more than the limit.
+  return !has_more_ || options_.sort_order() != RangeRequest::NONE || HasRevisionFilter(options_);
+}
+
+void RangeScan::BeginCounting(const tenants::Keyspace& keyspace) {
+  const size_t present = keyspace.Count(range_);
+  if (present < keyspace.changes().size() - keyspace.changes().Rank(place_)) {
+    phase_ = Phase::kCounting;
+    return;
+  }
+  phase_ = Phase::kCorrecting;
+  count_ = static_cast<int64_t>(present);
+  next_correction_ = place_;
+  corrections_end_ = tenants::Place::After(keyspace.revision());
+}
+
+void RangeScan::Correct(const tenants::Keyspace& keyspace, int64_t& budget) {
+  const tenants::Keyspace::Changes& changes = keyspace.changes();
+  for (auto at = changes.lower_bound(next_correction_);
+       at != changes.end() && at->key < corrections_end_; ++at, --budget) {
+    if (budget <= 0) {
+      next_correction_ = at->key;
+      return;
+    }
+    if (const tenants::Change& change = at->value; range_.Contains(change.key())) {
+      count_ += (change.before ? 1 : 0) - (change.after ? 1 : 0);
+    }
+  }
+  phase_ = Phase::kSorting;
+}
+
+bool RangeScan::Passes(const tenants::KeyVersion& version) const {
+  const tenants::KeyVersion::Fields& fields = version.fields();
+  return IsWithin(fields.mod_revision, options_.min_mod_revision(), options_.max_mod_revision()) &&
+         IsWithin(fields.create_revision, options_.min_create_revision(),
+                  options_.max_create_revision());
+}
+
+bool RangeScan::Precedes(const tenants::KeyVersion& a, const tenants::KeyVersion& b) const {
+  std::strong_ordering order = std::strong_ordering::equal;
+  switch (options_.sort_target()) {
+    case RangeRequest::VERSION:
+      order = a.fields().version <=> b.fields().version;
+      break;
+    case RangeRequest::CREATE:
+      order = a.fields().create_revision <=> b.fields().create_revision;
+      break;
+    case RangeRequest::MOD:
+      order = a.fields().mod_revision <=> b.fields().mod_revision;
+      break;
+    case RangeRequest::VALUE:
+      order = a.value() <=> b.value();
+      break;
+    default:
+      order = a.key() <=> b.key();
+      break;
+  }
+  if (std::is_eq(order)) {
+    return a.key() < b.key();
+  }
+  return options_.sort_order() == RangeRequest::DESCEND ? std::is_gt(order) : std::is_lt(order);
+}
+
+void RangeScan::AppendTail(std::string& out) const {
+  wire::AppendNumber(etcdserverpb::RangeResponse::kMoreFieldNumber, has_more_ ? 1 : 0, out);
+  wire::AppendNumber(etcdserverpb::RangeResponse::kCountFieldNumber, count_, out);
+}
+
+}  // namespace kvorum::etcd

@@ -1,0 +1,62 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "etcd/rpc.pb.h"
+#include "server/etcd/front/wire.h"
+#include "server/metadata/tenants/keyspace.h"
+
+namespace kvorum::etcd {
+
+// Evaluates one range at a place, in slices. It holds no image between them, and of the result only
+// a pointer for each key.
+class RangeScan {
+ public:
+  // `options` must outlive the scan, like the bounds of `range`.
+  RangeScan(const etcdserverpb::RangeRequest& options, tenants::KeyRange range,
+            tenants::Place place);
+
+  tenants::Place place() const { return place_; }
+  // Works until `budget` is used up. Returns true once the result is complete.
+  // REQUIRES: CanReadAt(keyspace, place()).
+  bool Step(const tenants::Keyspace& keyspace, int64_t& budget);
+
+  const std::vector<tenants::KeyVersion>& keys() const { return keys_; }
+  wire::Detail detail() const { return detail_; }
+  // Returns the encoded size of the keys.
+  size_t bytes() const { return bytes_; }
+  // Appends the fields `more` and `count` of a RangeResponse.
+  void AppendTail(std::string& out) const;
+
+ private:
+  enum class Phase { kCollecting, kCounting, kCorrecting, kSorting, kDone };
+
+  void Walk(const tenants::Keyspace& keyspace, int64_t& budget);
+  // Returns false if no later key can be part of the result.
+  bool Collect(const tenants::KeyVersion& version);
+  // Chooses the cheaper way to count: walk the rest, or correct the present count.
+  void BeginCounting(const tenants::Keyspace& keyspace);
+  void Correct(const tenants::Keyspace& keyspace, int64_t& budget);
+  bool Passes(const tenants::KeyVersion& version) const;
+  bool Precedes(const tenants::KeyVersion& a, const tenants::KeyVersion& b) const;
+
+  const etcdserverpb::RangeRequest& options_;
+  const tenants::KeyRange range_;
+  const tenants::Place place_;
+  const bool sorts_;
+  const wire::Detail detail_;
+  Phase phase_ = Phase::kCollecting;
+  std::string last_key_;                   // that was visited
+  std::vector<tenants::KeyVersion> keys_;  // a heap up to `unsorted_`, if the scan sorts
+  size_t unsorted_ = 0;
+  size_t bytes_ = 0;
+  int64_t count_ = 0;
+  bool has_more_ = false;
+  tenants::Place next_correction_;
+  tenants::Place corrections_end_;
+};
+
+}  // namespace kvorum::etcd

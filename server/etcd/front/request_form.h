@@ -1,0 +1,23 @@
+#pragma once
+
+#include "absl/status/status.h"
+#include "etcd/rpc.pb.h"
+#include "kvorum/v1/tenant_write.pb.h"
+
+// The checks of a request that need no state. They report the same first error as etcd.
+namespace kvorum::etcd {
+
+absl::Status CheckForm(const etcdserverpb::RangeRequest& range);
+absl::Status CheckForm(const etcdserverpb::TxnRequest& txn, int max_operations);
+
+bool HasRevisionFilter(const etcdserverpb::RangeRequest& range);
+// Returns true if no branch of `txn` writes.
+bool OnlyReads(const etcdserverpb::TxnRequest& txn);
+// Returns true if all its operations are serializable ranges.
+bool IsSerializable(const etcdserverpb::TxnRequest& txn);
+
+// Translates `txn` for the leader. It moves the values out of `txn`, because no response needs
+// them.
+void MoveInto(etcdserverpb::TxnRequest& txn, v1::TenantTransaction& transaction);
+
+}  // namespace kvorum::etcd

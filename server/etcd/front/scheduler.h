@@ -1,0 +1,45 @@
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+
+#include "server/metadata/tenants/tenants_image.h"
+
+namespace kvorum::etcd {
+
+// Work that is done in slices.
+class Task {
+ public:
+  virtual ~Task() = default;
+  // Does work until `budget` is used up, and subtracts it. A task with more to do schedules itself
+  // again.
+  virtual void Step(int64_t& /*budget*/) {}
+
+ private:
+  friend class Scheduler;
+  bool is_scheduled_ = false;
+};
+
+// Runs tasks in slices. The tenants take turns, so one tenant's lists and watches delay another's
+// call by at most a slice.
+class Scheduler {
+ public:
+  // Copying this many bytes counts like visiting one key.
+  static constexpr int64_t kBytesPerUnit = 256;
+
+  explicit Scheduler(int64_t slice) : slice_(slice) {}
+
+  // Does nothing if the task is already scheduled.
+  void Add(TenantId tenant, std::shared_ptr<Task> task);
+  // Runs tasks for about a millisecond's worth of work. Returns true if some remain.
+  bool Run();
+
+ private:
+  const int64_t slice_;
+  std::map<TenantId, std::deque<std::shared_ptr<Task>>> queues_;  // without empty ones
+  TenantId last_ = 0;
+};
+
+}  // namespace kvorum::etcd

@@ -1,0 +1,105 @@
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "client/common/etcd_snapshot/writer.h"
+#include "server/etcd/api/errors.h"
+#include "server/etcd/front/calls.h"
+
+namespace kvorum::etcd {
+namespace {
+
+// Streams a tenant's keys and leases as a file that etcd can restore.
+class SnapshotCall final : public FrontCall {
+ public:
+  using FrontCall::FrontCall;
+
+  void Step(int64_t& budget) override {
+    if (has_ended() || writer_ == nullptr) {
+      return;
+    }
+    if (Prepare(budget)) {
+      while (!has_ended() && budget > 0 && sink().IsWritable()) {
+        SendChunk(budget);
+      }
+    }
+    if (!has_ended() && sink().IsWritable()) {
+      Schedule();
+    }
+  }
+
+ private:
+  static constexpr size_t kChunkBytes = size_t{32} << 10;
+  static constexpr int64_t kUnitsPerItem = 4;
+
+  absl::Status Handle(std::string_view /*message*/) override {
+    absl::StatusOr<Budget::Lease> place = context().snapshot_budget.Acquire({owner()});
+    if (!place.ok()) {
+      return ToStatus(Error::kTooManyRequests);
+    }
+    place_ = *std::move(place);
+    WhenCurrent([this] {
+      header_ = CurrentHeader();
+      content_ = keyspace();
+      content_.DropHistory();
+      next_key_ = content_.keys().begin();
+      next_lease_ = content_.leases().begin();
+      writer_ = std::make_unique<etcd_snapshot::Writer>(content_.revision());
+      Schedule();
+    });
+    return absl::OkStatus();
+  }
+
+  void OnEnded() override { place_.Release(); }
+
+  // Returns true once the layout of the file is complete.
+  bool Prepare(int64_t& budget) {
+    for (; budget > 0 && next_lease_ != content_.leases().end(); ++next_lease_, --budget) {
+      writer_->Add(etcd_snapshot::Lease{next_lease_->key, next_lease_->value.ttl_seconds});
+    }
+    for (; budget > 0 && next_key_ != content_.keys().end(); ++next_key_, --budget) {
+      const tenants::KeyVersion& version = next_key_->value;
+      const tenants::KeyVersion::Fields& fields = version.fields();
+      writer_->Add(etcd_snapshot::Key{version.key(), version.value(), fields.create_revision,
+                                      fields.mod_revision, fields.version, fields.lease});
+    }
+    if (!is_prepared_ && budget > 0) {
+      is_prepared_ = writer_->Prepare(static_cast<size_t>(budget / kUnitsPerItem + 1));
+      budget = 0;
+    }
+    return is_prepared_;
+  }
+
+  // Downloads are few, so a client that stops reading must not keep its place.
+  void SendChunk(int64_t& budget) {
+    etcdserverpb::SnapshotResponse response;
+    *response.mutable_header() = header_;
+    response.set_blob(writer_->Next(kChunkBytes));
+    sent_ += response.blob().size();
+    response.set_remaining_bytes(writer_->size() - sent_);
+    response.set_version(kServedVersion);
+    sink().Send(response.SerializeAsString());
+    budget -= static_cast<int64_t>(kChunkBytes) / Scheduler::kBytesPerUnit;
+    SetDeadline(std::chrono::minutes(1));
+    if (response.remaining_bytes() == 0) {
+      Finish(absl::OkStatus());
+    }
+  }
+
+  Budget::Lease place_;
+  etcdserverpb::ResponseHeader header_;
+  tenants::Keyspace content_;
+  tenants::Keyspace::Keys::const_iterator next_key_;
+  tenants::Keyspace::Leases::const_iterator next_lease_;
+  std::unique_ptr<etcd_snapshot::Writer> writer_;
+  bool is_prepared_ = false;
+  uint64_t sent_ = 0;
+};
+
+}  // namespace
+
+std::shared_ptr<FrontCall> MakeSnapshotCall(FrontCall::Start start) {
+  return std::make_shared<SnapshotCall>(std::move(start));
+}
+
+}  // namespace kvorum::etcd

@@ -1,0 +1,30 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "server/metadata/tenants/keyspace.h"
+
+// Encodes the responses that contain keys straight from the image, without building messages.
+namespace kvorum::etcd::wire {
+
+// The parts of a key that a response includes.
+enum class Detail { kAll, kNoValue, kNoValueOrLease };
+
+// Appends an integer or boolean field, unless it is 0.
+void AppendNumber(int field, int64_t number, std::string& out);
+// Appends a bytes or message field, even if it is empty.
+void AppendBytes(int field, std::string_view bytes, std::string& out);
+
+// Appends a mvccpb.KeyValue as the field `field`, which must be below 16.
+void AppendKey(int field, const tenants::KeyVersion& version, Detail detail, std::string& out);
+// Returns the number of bytes that AppendKey appends.
+size_t SizeOfKey(const tenants::KeyVersion& version, Detail detail);
+
+// Appends the change as one of a WatchResponse's events.
+void AppendEvent(tenants::Revision revision, const tenants::Change& change, bool with_previous,
+                 std::string& out);
+
+}  // namespace kvorum::etcd::wire
