@@ -78,7 +78,9 @@ rpc::Security::Options SecurityOptionsOf(const ServerConfig& config) {
           .controller_host = ControllerEndpoint(config).host,
           .node_id = NodeIdOf(config),
           .kafka_host = KafkaEndpoint(config).value_or(HostPort()).host,
-          .shares_port = config.client_listener == config.controller_listener};
+          .shares_port = config.client_listener == config.controller_listener,
+          .etcd_host = EtcdHasTls(config) ? EtcdEndpoint(config).value_or(HostPort()).host : "",
+          .etcd_tls_directory = config.etcd_tls_directory};
 }
 
 }  // namespace kvorum

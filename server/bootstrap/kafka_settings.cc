@@ -32,7 +32,7 @@ kafka::KafkaListener::Options MakeKafkaOptions(const ServerConfig& config,
           config.kafka_early_fencing,
           config.security,
           security->kafka_folder(),
-          [security](std::optional<Validity> first) { security->SetFirstKafkaExpiry(first); },
+          [security](std::optional<Validity> first) { security->SetFirstClientExpiry(first); },
           [security](SharedImage<CredentialsImage> users) {
             security->SetScramUsers(std::move(users));
           },

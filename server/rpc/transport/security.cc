@@ -54,7 +54,7 @@ absl::StatusOr<std::shared_ptr<Security>> Security::Open(Options options) {
   std::shared_ptr<Security> security(new Security(std::move(options)));
   if (security->has_tls()) {
     KVORUM_RETURN_IF_ERROR(security->OpenFolders());
-    KVORUM_RETURN_IF_ERROR(security->OpenKafkaFolder());
+    KVORUM_RETURN_IF_ERROR(security->OpenExtraFolder());
     security->CreateCredentials();
     security->thread_ = std::thread([raw = security.get()] { raw->Run(); });
   }
@@ -93,9 +93,8 @@ absl::Status Security::OpenFolders() {
   if (share_one && options_.controller_host != options_.client_host) {
     client_hosts.push_back(options_.controller_host);
   }
-  if (!options_.kafka_host.empty() && settings().kafka.tls_directory.empty() &&
-      options_.kafka_host != options_.client_host) {
-    client_hosts.push_back(options_.kafka_host);
+  if (!extra_host().empty() && extra_directory().empty() && extra_host() != options_.client_host) {
+    client_hosts.push_back(extra_host());
   }
   if (!settings().checks_host_names()) {
     client_hosts.clear();
@@ -156,19 +155,19 @@ void Security::CreateCredentials() {
   }
 }
 
-absl::Status Security::OpenKafkaFolder() {
-  if (options_.kafka_host.empty()) {
+absl::Status Security::OpenExtraFolder() {
+  if (extra_host().empty()) {
     return absl::OkStatus();
   }
-  if (settings().kafka.tls_directory.empty()) {
-    kafka_folder_ = side(ListenerKind::kClients).folder;
+  if (extra_directory().empty()) {
+    extra_folder_ = side(ListenerKind::kClients).folder;
     return absl::OkStatus();
   }
-  kafka_folder_ = std::make_shared<CertificateFolder>(tls::FilesIn(settings().kafka.tls_directory),
-                                                      std::vector<std::string>{options_.kafka_host},
+  extra_folder_ = std::make_shared<CertificateFolder>(tls::FilesIn(extra_directory()),
+                                                      std::vector<std::string>{extra_host()},
                                                       nullptr, CertificateFolder::Use::kServerOnly);
-  kafka_folder_->Look(std::chrono::system_clock::now());
-  const CertificateFolder::State state = kafka_folder_->state();
+  extra_folder_->Look(std::chrono::system_clock::now());
+  const CertificateFolder::State state = extra_folder_->state();
   return state.own.has_value() ? absl::OkStatus() : InvalidRequest(state.problem);
 }
 
@@ -193,8 +192,8 @@ void Security::Run() {
     if (controllers.folder != clients.folder) {
       controllers.folder->Look(now);
     }
-    if (kafka_folder_ != nullptr && kafka_folder_ != clients.folder) {
-      kafka_folder_->Look(now);
+    if (extra_folder_ != nullptr && extra_folder_ != clients.folder) {
+      extra_folder_->Look(now);
     }
     clients.connections->CloseInvalid(now);
     controllers.connections->CloseInvalid(now);
@@ -347,8 +346,8 @@ v1::NodeSecurity Security::Describe(const CallerPtr& caller) const {
           Earlier(clients.own, clients.intermediate)->not_after.time_since_epoch())
           .count());
   out.set_problem(clients.problem.empty() ? controllers.problem : clients.problem);
-  if (out.problem().empty() && kafka_folder_ != nullptr) {
-    out.set_problem(kafka_folder_->state().problem);
+  if (out.problem().empty() && extra_folder_ != nullptr) {
+    out.set_problem(extra_folder_->state().problem);
   }
   return out;
 }
@@ -365,12 +364,12 @@ void Security::AddWarnings(v1::NodeSecurity& out) const {
     }
   }
   MutexLock lock(mutex_);
-  if (!settings().kafka.rechecks_certificates && first_kafka_expiry_.has_value() &&
-      first_kafka_expiry_->not_after < std::chrono::system_clock::now()) {
+  if (!settings().kafka.rechecks_certificates && first_client_expiry_.has_value() &&
+      first_client_expiry_->not_after < std::chrono::system_clock::now()) {
     out.add_warnings(fmt::format(
         "the certificate of a connected broker or Kafka client expired at {}. Renew it, because "
         "its next connection will be refused",
-        tls::TimeText(first_kafka_expiry_->not_after)));
+        tls::TimeText(first_client_expiry_->not_after)));
   }
 }
 
@@ -378,9 +377,9 @@ void Security::SetScramUsers(std::shared_ptr<const CredentialsImage> users) {
   callers_->passwords().SetScramUsers(std::move(users));
 }
 
-void Security::SetFirstKafkaExpiry(std::optional<Validity> first) {
+void Security::SetFirstClientExpiry(std::optional<Validity> first) {
   MutexLock lock(mutex_);
-  first_kafka_expiry_ = first;
+  first_client_expiry_ = first;
 }
 
 Security::Numbers Security::numbers() const {
@@ -399,13 +398,14 @@ Security::Numbers Security::numbers() const {
     }
     numbers.plaintext_connections.emplace_back(listener, side(kind).plaintext_connections.load());
   }
-  if (kafka_folder_ != nullptr) {
-    const CertificateFolder::State state = kafka_folder_->state();
+  if (extra_folder_ != nullptr) {
+    const CertificateFolder::State state = extra_folder_->state();
     numbers.are_files_valid = numbers.are_files_valid && state.problem.empty();
-    AddCertificates("kafka", state, numbers.certificates);
+    const std::string_view listener = serves_etcd() ? "etcd" : "kafka";
+    AddCertificates(listener, state, numbers.certificates);
     MutexLock lock(mutex_);
-    if (first_kafka_expiry_.has_value()) {
-      numbers.certificates.push_back(NumbersOf("kafka", "client", *first_kafka_expiry_));
+    if (first_client_expiry_.has_value()) {
+      numbers.certificates.push_back(NumbersOf(listener, "client", *first_client_expiry_));
     }
   }
   // Every connected client was seen within this period, because its long calls had to restart.

@@ -45,6 +45,8 @@ class Security {
     std::optional<NodeId> node_id = std::nullopt;  // of this node, if it is known already
     std::string kafka_host = std::string();        // empty without a Kafka listener
     bool shares_port = false;                      // clients and controllers connect to one address
+    std::string etcd_host = std::string();         // empty without an etcd listener that has TLS
+    std::string etcd_tls_directory = std::string();  // empty: as for clients
   };
   // Loads the certificates. An error names the unusable file.
   static absl::StatusOr<std::shared_ptr<Security>> Open(Options options);
@@ -100,9 +102,11 @@ class Security {
   void NotePlaintext(ListenerKind listener, std::string_view address) EXCLUDES_LOCK(mutex_);
 
   // Returns the certificates of the Kafka listener, or null without TLS or without that listener.
-  std::shared_ptr<const CertificateFolder> kafka_folder() const { return kafka_folder_; }
-  // Sets the certificate that expires first among the Kafka listener's clients, for the metrics.
-  void SetFirstKafkaExpiry(std::optional<Validity> first) EXCLUDES_LOCK(mutex_);
+  std::shared_ptr<const CertificateFolder> kafka_folder() const { return extra_folder_; }
+  // The same for the etcd listener, which excludes the Kafka listener.
+  std::shared_ptr<const CertificateFolder> etcd_folder() const { return extra_folder_; }
+  // Sets the certificate that expires first among that listener's clients, for the metrics.
+  void SetFirstClientExpiry(std::optional<Validity> first) EXCLUDES_LOCK(mutex_);
   // Sets the SCRAM users, whose passwords gRPC accepts on a SASL_SSL listener.
   void SetScramUsers(std::shared_ptr<const CredentialsImage> users);
 
@@ -134,7 +138,15 @@ class Security {
 
   explicit Security(Options options);
   absl::Status OpenFolders();
-  absl::Status OpenKafkaFolder();
+  absl::Status OpenExtraFolder();
+  // These describe the Kafka listener or the etcd listener, whichever exists.
+  bool serves_etcd() const { return !options_.etcd_host.empty(); }
+  const std::string& extra_host() const {
+    return serves_etcd() ? options_.etcd_host : options_.kafka_host;
+  }
+  const std::string& extra_directory() const {
+    return serves_etcd() ? options_.etcd_tls_directory : settings().kafka.tls_directory;
+  }
   void AddWarnings(v1::NodeSecurity& out) const EXCLUDES_LOCK(mutex_);
   void CreateCredentials();
   void Run() EXCLUDES_LOCK(mutex_);
@@ -144,7 +156,7 @@ class Security {
   const std::shared_ptr<Callers> callers_;
   const std::shared_ptr<Gate> gate_ = std::make_shared<Gate>();
   std::array<Side, 2> sides_;                        // by ListenerKind; they may share their folder
-  std::shared_ptr<CertificateFolder> kafka_folder_;  // may be that of the clients
+  std::shared_ptr<CertificateFolder> extra_folder_;  // Kafka's or etcd's; may be the clients'
   std::shared_ptr<grpc::ChannelCredentials> peer_credentials_;
   std::shared_ptr<PeerChains> answerers_;  // of outgoing connections, if they use TLS
 
@@ -153,7 +165,7 @@ class Security {
   bool is_stopping_ GUARDED_BY(mutex_) = false;
   bool is_reload_requested_ GUARDED_BY(mutex_) = false;
   TimePoint next_report_ GUARDED_BY(mutex_);  // for rejected plaintext connections
-  std::optional<Validity> first_kafka_expiry_ GUARDED_BY(mutex_);
+  std::optional<Validity> first_client_expiry_ GUARDED_BY(mutex_);
   std::thread thread_;
 };
 
