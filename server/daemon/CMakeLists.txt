@@ -1,2 +1,2 @@
-kvorum_library(kvorum_daemon DEPS kvorum_bootstrap kvorum_kafka kvorum_kafka_client)
+kvorum_library(kvorum_daemon DEPS kvorum_bootstrap kvorum_etcd kvorum_kafka kvorum_kafka_client)
 target_compile_options(kvorum_daemon PRIVATE ${KVORUM_COLD_CODE})

@@ -20,6 +20,7 @@
 #include "server/base/refusal_causes.h"
 #include "server/base/status_macros.h"
 #include "server/bootstrap/kafka_settings.h"
+#include "server/daemon/etcd_setup.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/record_codec.h"
 #include "server/node/describe_quorum.h"
@@ -46,6 +47,7 @@ NodeConfig MakeNodeConfig(const ServerConfig& config, const MetaProperties& prop
   }
   NodeConfig node;
   node.client_endpoint = client_endpoint;
+  node.etcd_url = EtcdUrl(config);
   if (const std::optional<HostPort> kafka = KafkaEndpoint(config)) {
     node.kafka_endpoint = {kafka->host, kafka->port};
   }
@@ -322,6 +324,9 @@ void Daemon::StartNode() {
                                                     MakeKafkaOptions(config_, security_), runner_,
                                                     metrics_);
   }
+  etcd_ = MakeEtcdListener(config_, properties_, security_, runner_, metrics_);
+  CommitListener* listener =
+      etcd_ == nullptr ? nullptr : &etcd_->feed();  // the two exclude each other
   runner_.Start({.node = std::move(node),
                  .publisher = std::move(publisher),
                  .storage = *storage_,
@@ -329,7 +334,7 @@ void Daemon::StartNode() {
                  .observer = observers_,
                  .recovered = recovered_,
                  .seed = seed,
-                 .listener = kafka_ == nullptr ? nullptr : &kafka_->feed()});
+                 .listener = kafka_ == nullptr ? listener : &kafka_->feed()});
 }
 
 std::optional<MemberFacts> Daemon::ReadFacts() {
@@ -387,6 +392,9 @@ absl::Status Daemon::Listen() {
     sizes_ = std::make_unique<kafka::SizeCollector>(
         runner_, kafka::SizeSource{config_.kafka_client_listener, config_.kafka_client_config});
   }
+  if (etcd_ != nullptr) {
+    KVORUM_RETURN_IF_ERROR(etcd_->Listen(config_.etcd_listener->ToString()));
+  }
   return config_.http_listener.has_value() ? ListenForHttp() : absl::OkStatus();
 }
 
@@ -435,6 +443,7 @@ HttpEndpoint::Answer Daemon::Scrape() {
   page.Add("kvorum_kafka_loop_busy_seconds_total",
            std::chrono::duration<double>(kafka.busy_time).count());
   page.Add("kvorum_kafka_loop_delay_seconds", std::chrono::duration<double>(kafka.delay).count());
+  AddEtcdMetrics(etcd_ == nullptr ? etcd::EtcdListener::Numbers() : etcd_->numbers(), page);
   page.Add("kvorum_log_bytes", BytesOfFiles(LogDirectory(config_.data_dir)));
   return AnswerScrape(config_, *security_, host_->Describe(), std::move(page));
 }
@@ -464,6 +473,9 @@ void Daemon::LogState() {
 
 bool Daemon::Shutdown(const std::function<void()>& on_node_stopped) {
   health_.BeginShutdown();
+  if (etcd_ != nullptr) {
+    etcd_->Stop();  // its last calls still need the node
+  }
   const bool in_time = runner_.Shutdown(config_.shutdown_timeout + kShutdownSlack);
   if (!in_time) {
     return false;

@@ -13,6 +13,7 @@
 #include "server/bootstrap/self_description.h"
 #include "server/config/server_config.h"
 #include "server/daemon/tcp_broker_network.h"
+#include "server/etcd/listener/etcd_listener.h"
 #include "server/kafka/client/size_collector.h"
 #include "server/kafka/net/kafka_listener.h"
 #include "server/node/ports.h"
@@ -125,6 +126,7 @@ class Daemon final : public Member {
   std::unique_ptr<Storage> storage_;             // its completions go to runner_
   std::unique_ptr<kafka::KafkaListener> kafka_;  // null without kafka-listener
   std::unique_ptr<kafka::SizeCollector> sizes_;  // likewise
+  std::unique_ptr<etcd::EtcdListener> etcd_;     // null without etcd-listener
   ClusterOverview overview_;
   AddressMonitor address_monitor_{runner_, security_};
   std::unique_ptr<rpc::GrpcServer> server_;

@@ -161,6 +161,28 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
     {"kvorum_namespace_limit", kGauge, "entry_namespace, unit",
      "Limits of a namespace that has entries"},
 
+    // --- tenants and the etcd listener ---
+    {"kvorum_tenant_bytes", kGauge, "tenant", "Size of the keys and values, with their overhead"},
+    {"kvorum_tenant_max_bytes", kGauge, "tenant", "Limit of the keys and values"},
+    {"kvorum_tenant_history_bytes", kGauge, "tenant", "Size of the retained changes"},
+    {"kvorum_tenant_max_history_bytes", kGauge, "tenant",
+     "Size at which the leader compacts the history"},
+    {"kvorum_tenant_keys", kGauge, "tenant", "Live keys"},
+    {"kvorum_tenant_leases", kGauge, "tenant", "Leases"},
+    {"kvorum_tenant_revision", kGauge, "tenant", "Current revision"},
+    {"kvorum_tenant_oldest_change_age_seconds", kGauge, "tenant",
+     "Time for which this controller has known the oldest revision that is not compacted"},
+    {"kvorum_tenant_watches", kGauge, "tenant", "Watches on this controller"},
+    {"kvorum_tenant_cancelled_watches_total", kCounter, "tenant",
+     "Watches that fell behind the history and were cancelled"},
+    {"kvorum_tenant_calls_total", kCounter, "tenant", "Calls that this controller admitted"},
+    {"kvorum_tenant_refusals_total", kCounter, "tenant", "Calls and watches refused for a limit"},
+    {"kvorum_etcd_connections", kGauge, "", "Open connections of the etcd listener"},
+    {"kvorum_etcd_loop_busy_seconds_total", kCounter, "",
+     "CPU time of the etcd listener's thread; a rate near 1 means that it is saturated"},
+    {"kvorum_etcd_loop_delay_seconds", kGauge, "",
+     "Time that an event recently waited for the etcd listener's thread"},
+
     // --- topics; all except the first two only on the active controller ---
     {"kvorum_topics", kGauge, "", "Topics", "GlobalTopicCount"},
     {"kvorum_partitions", kGauge, "", "Partitions of all topics", "GlobalPartitionCount"},

@@ -1,0 +1,59 @@
+#include "server/daemon/etcd_setup.h"
+
+#include <chrono>
+#include <optional>
+
+#include "server/config/listeners.h"
+#include "server/offline/format.h"
+
+namespace kvorum {
+
+std::unique_ptr<etcd::EtcdListener> MakeEtcdListener(const ServerConfig& config,
+                                                     const MetaProperties& properties,
+                                                     const std::shared_ptr<rpc::Security>& security,
+                                                     NodeRunner& runner,
+                                                     RequestObserver& observer) {
+  if (!config.etcd_listener.has_value()) {
+    return nullptr;
+  }
+  const auto max_request_bytes = static_cast<size_t>(config.etcd_max_request_bytes);
+  return std::make_unique<etcd::EtcdListener>(
+      etcd::FrontConfig{.node_id = properties.node_id,
+                        .generation = properties.generation,
+                        .url = EtcdUrl(config),
+                        .max_request_bytes = max_request_bytes,
+                        .max_txn_operations = static_cast<int>(config.etcd_max_txn_ops),
+                        .budgets = &runner.budgets()},
+      etcd::Server::Options{
+          .security = config.security,
+          .certificates = security->etcd_folder(),
+          .max_connections = static_cast<size_t>(config.client_max_connections),
+          .max_request_bytes = max_request_bytes,
+          .budgets = &runner.budgets(),
+          .on_first_expiry =
+              [security](std::optional<Validity> first) { security->SetFirstClientExpiry(first); }},
+      runner, observer, RandomSeed());
+}
+
+void AddEtcdMetrics(const etcd::EtcdListener::Numbers& numbers, MetricSnapshot& page) {
+  using Seconds = std::chrono::duration<double>;
+  using etcd::TenantActivity;
+  page.Add("kvorum_etcd_connections", static_cast<double>(numbers.server.connections));
+  page.Add("kvorum_etcd_loop_busy_seconds_total", Seconds(numbers.server.busy_time).count());
+  page.Add("kvorum_etcd_loop_delay_seconds", Seconds(numbers.server.delay).count());
+  const auto add = [&](MetricId metric, int64_t TenantActivity::* number) {
+    for (const TenantActivity& tenant : numbers.tenants) {
+      page.Add(metric, static_cast<double>(tenant.*number), {{"tenant", tenant.name}});
+    }
+  };
+  add("kvorum_tenant_calls_total", &TenantActivity::calls);
+  add("kvorum_tenant_refusals_total", &TenantActivity::refusals);
+  add("kvorum_tenant_watches", &TenantActivity::watches);
+  add("kvorum_tenant_cancelled_watches_total", &TenantActivity::cancelled_watches);
+  for (const TenantActivity& tenant : numbers.tenants) {
+    page.Add("kvorum_tenant_oldest_change_age_seconds", Seconds(tenant.history_age).count(),
+             {{"tenant", tenant.name}});
+  }
+}
+
+}  // namespace kvorum

@@ -1,0 +1,21 @@
+#pragma once
+
+#include <memory>
+
+#include "server/config/server_config.h"
+#include "server/etcd/listener/etcd_listener.h"
+#include "server/observability/metric_snapshot.h"
+#include "server/rpc/transport/security.h"
+#include "storage/datadir/meta_properties.h"
+
+namespace kvorum {
+
+// Returns null unless `config` has an etcd listener.
+std::unique_ptr<etcd::EtcdListener> MakeEtcdListener(const ServerConfig& config,
+                                                     const MetaProperties& properties,
+                                                     const std::shared_ptr<rpc::Security>& security,
+                                                     NodeRunner& runner, RequestObserver& observer);
+
+void AddEtcdMetrics(const etcd::EtcdListener::Numbers& numbers, MetricSnapshot& page);
+
+}  // namespace kvorum

@@ -1,0 +1,199 @@
+#include "server/etcd/listener/etcd_listener.h"
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+#include <utility>
+
+#include "server/base/mutex.h"
+#include "server/base/worker_pool.h"
+#include "server/etcd/gateway/gateway.h"
+#include "server/runtime/clock.h"
+
+namespace kvorum::etcd {
+namespace {
+
+RequestClass ClassOf(Method method) {
+  switch (method) {
+    case Method::kPut:
+    case Method::kDeleteRange:
+    case Method::kTxn:
+    case Method::kCompact:
+    case Method::kLeaseGrant:
+    case Method::kLeaseRevoke:
+      return RequestClass::kWrite;
+    case Method::kRange:
+    case Method::kLeaseTimeToLive:
+      return RequestClass::kRead;
+    default:
+      return RequestClass::kPatient;
+  }
+}
+
+// Returns the method's label in the metrics. It is never freed.
+std::string_view LabelOf(Method method) {
+  static const auto* const labels = [] {
+    auto* all = new std::vector<std::string>();
+    for (int i = 0; i <= static_cast<int>(Method::kHealth); ++i) {
+      all->push_back("etcd/" + std::string(NameOf(static_cast<Method>(i))));
+    }
+    return all;
+  }();
+  return (*labels)[static_cast<size_t>(method)];
+}
+
+}  // namespace
+
+class EtcdListener::Loop final : public CommitListener, private Backend, private Host {
+ public:
+  Loop(FrontConfig config, const Server::Options& options, NodeRunner& runner,
+       RequestObserver& observer, uint64_t seed)
+      : runner_(runner),
+        observer_(observer),
+        server_(options),
+        front_(std::move(config), *this, *this, Random(seed)) {}
+  ~Loop() override { Stop(); }
+
+  absl::Status Listen(const std::string& address) {
+    server_.Post([this] {
+      front_.Start();
+      Refresh();
+    });
+    return server_.Listen(address, front_);
+  }
+
+  void Stop() {
+    server_.Post([this] { front_.BeginShutdown(); });
+    server_.Stop();
+    hashing_.Stop();
+  }
+
+  Numbers numbers() const {
+    const MutexLock lock(mutex_);
+    return {server_.numbers(), activity_};
+  }
+
+  // CommitListener, on the node loop.
+  void OnCommit(publish::CommittedUpdate /*update*/) override {}
+  void OnImage(std::shared_ptr<const MetadataImage> image) override {
+    facts_.emplace_back(CommittedView::Of(*image));
+  }
+  void OnLeader(publish::LeaderView leader) override { facts_.emplace_back(std::move(leader)); }
+  void OnFreshness(publish::Freshness freshness) override { facts_.emplace_back(freshness); }
+  void Flush() override {
+    if (facts_.empty()) {
+      return;
+    }
+    bool is_posted = false;
+    {
+      const MutexLock lock(mutex_);
+      is_posted = !flushed_.empty();
+      std::ranges::move(facts_, std::back_inserter(flushed_));
+    }
+    facts_.clear();
+    if (!is_posted) {
+      server_.Post([this] { front_.OnFacts(TakeFacts()); });
+    }
+  }
+
+ private:
+  std::vector<Fact> TakeFacts() {
+    const MutexLock lock(mutex_);
+    return std::exchange(flushed_, {});
+  }
+
+  // Runs `handle(node, now)` on the node loop. The node refuses that only after Stop.
+  template <typename Handler>
+  void OnNode(Handler handle) {
+    runner_.Call(
+        Lane::kUrgent, [](const absl::Status&) {},
+        [handle = std::move(handle)](Node& node, Now now, const auto&) mutable {
+          handle(node, now);
+        });
+  }
+
+  void Refresh() {
+    RunAfter(std::chrono::seconds(1), [this] { Refresh(); });
+    OnNode([this](const Node& node, Now) {
+      Voters voters;
+      for (const auto& [id, voter] : node.core().voters().voters()) {
+        voters.ids.push_back(id);
+      }
+      facts_.emplace_back(std::move(voters));
+    });
+    std::vector<TenantActivity> activity = front_.DescribeTenants();
+    const MutexLock lock(mutex_);
+    activity_.swap(activity);
+  }
+
+  // Backend
+  void Write(std::vector<OutgoingWrite> writes) override {
+    std::vector<ForwardedWrite> forwarded;
+    forwarded.reserve(writes.size());
+    for (OutgoingWrite& write : writes) {
+      forwarded.push_back({std::move(write.write), std::move(write.is_cancelled),
+                           [this, id = write.id](std::optional<v1::TenantWriteResult> result) {
+                             facts_.emplace_back(WriteFinished{id, std::move(result)});
+                           }});
+    }
+    OnNode([forwarded = std::move(forwarded)](Node& node, Now now) mutable {
+      node.forwarder().Submit(now, std::move(forwarded));
+    });
+  }
+
+  void SendBarrier(BarrierKind kind, v1::ReadBarrierRequest request) override {
+    OnNode([this, kind, request = std::move(request)](Node& node, Now now) mutable {
+      node.requests().renewals().AskLeader(now, std::move(request), [this, kind](auto response) {
+        facts_.emplace_back(BarrierFinished{kind, std::move(response)});
+      });
+    });
+  }
+
+  // Host
+  Now ReadClock() override { return kvorum::ReadClock(); }
+  void Post(std::function<void()> task) override { server_.Post(std::move(task)); }
+  void RunAfter(Duration delay, std::function<void()> task) override {
+    server_.RunAfter(delay, std::move(task));
+  }
+  void RunInBackground(std::function<bool()> work, std::function<void(bool)> done) override {
+    // `done` stays on the loop, because it owns a call.
+    const uint64_t id = ++last_job_;
+    jobs_.emplace(id, std::move(done));
+    hashing_.Submit([this, id, work = std::move(work)](const absl::Status& admitted) {
+      server_.Post(
+          [this, id, result = admitted.ok() && work()] { jobs_.extract(id).mapped()(result); });
+    });
+  }
+  void OnCallEnded(Method method, absl::StatusCode code, Duration elapsed) override {
+    observer_.OnAnswered({LabelOf(method), code, ClassOf(method), elapsed});
+  }
+
+  NodeRunner& runner_;
+  RequestObserver& observer_;
+  std::vector<Fact> facts_;  // node loop only
+  mutable Mutex mutex_;
+  std::vector<Fact> flushed_ GUARDED_BY(mutex_);
+  std::vector<TenantActivity> activity_ GUARDED_BY(mutex_);
+  uint64_t last_job_ = 0;
+  std::map<uint64_t, std::function<void(bool)>> jobs_;
+  // The tasks that are left in the server own only calls that have ended.
+  Server server_;
+  Front front_;
+  WorkerPool hashing_{1};
+};
+
+EtcdListener::EtcdListener(FrontConfig config, const Server::Options& options, NodeRunner& runner,
+                           RequestObserver& observer, uint64_t seed)
+    : loop_(std::make_unique<Loop>(std::move(config), options, runner, observer, seed)) {}
+
+EtcdListener::~EtcdListener() = default;
+
+CommitListener& EtcdListener::feed() { return *loop_; }
+
+absl::Status EtcdListener::Listen(const std::string& address) { return loop_->Listen(address); }
+
+void EtcdListener::Stop() { loop_->Stop(); }
+
+EtcdListener::Numbers EtcdListener::numbers() const { return loop_->numbers(); }
+
+}  // namespace kvorum::etcd

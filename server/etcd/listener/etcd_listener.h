@@ -1,0 +1,43 @@
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "server/etcd/front/front.h"
+#include "server/etcd/listener/server.h"
+#include "server/runtime/node_runner.h"
+#include "server/runtime/request_observer.h"
+
+namespace kvorum::etcd {
+
+// Serves etcd's API on a thread of its own, and connects that thread to the node loop. Owned by
+// Daemon. Life: construct, pass feed() to NodeRunner::Start, Listen, Stop, stop the node, destroy.
+class EtcdListener {
+ public:
+  struct Numbers {
+    Server::Numbers server;
+    std::vector<TenantActivity> tenants;  // at most a second old
+  };
+
+  EtcdListener(FrontConfig config, const Server::Options& options, NodeRunner& runner,
+               RequestObserver& observer, uint64_t seed);
+  ~EtcdListener();
+  EtcdListener(const EtcdListener&) = delete;
+  EtcdListener& operator=(const EtcdListener&) = delete;
+
+  CommitListener& feed();
+  // Opens the port. `address` is host:port.
+  absl::Status Listen(const std::string& address);
+  // Ends the streams, and gives the other calls a moment to finish. Idempotent.
+  void Stop();
+
+  Numbers numbers() const;  // any thread
+
+ private:
+  class Loop;
+  const std::unique_ptr<Loop> loop_;
+};
+
+}  // namespace kvorum::etcd
