@@ -8,6 +8,7 @@
 #   deploy/install-deps.sh --arm64    also the cross compiler and the emulator of tests/arm64/run.sh
 #   deploy/install-deps.sh --java     only what builds and runs the Java client
 #   deploy/install-deps.sh --kafka    only what fetches and runs Apache Kafka
+#   deploy/install-deps.sh --etcd     only etcdctl
 #   deploy/install-deps.sh --runtime  only the libraries that a build with Debian's packages links
 # Does nothing if everything is installed. In an active conda environment that was created from
 # deploy/environment.yml, the compiler and the libraries come from that environment.
@@ -73,9 +74,10 @@ case "${1:-}" in
     --arm64) wanted=("${build[@]}" clang-22 qemu-user) ;;
     --java) wanted=("${java[@]}") ;;
     --kafka) wanted=(default-jre-headless maven) ;;
+    --etcd) wanted=(etcd-client) ;;
     --runtime) wanted=("${runtime[@]}") ;;
     *)
-        echo "usage: $0 [--core | --test | --lint | --clang | --arm64 | --java | --kafka | --runtime]" >&2
+        echo "usage: $0 [--core | --test | --lint | --clang | --arm64 | --java | --kafka | --etcd | --runtime]" >&2
         exit 2
         ;;
 esac
@@ -95,6 +97,9 @@ if [[ $system != debian\ 1[23] ]]; then
         exit 0
     elif [[ ${1-} == --kafka || ${1-} == --java ]]; then
         echo "install-deps: install a JDK, version 17 or later, and Maven." >&2
+        exit 1
+    elif [[ ${1-} == --etcd ]]; then
+        echo "install-deps: install etcdctl from your system's packages." >&2
         exit 1
     elif ((in_conda)) && [[ ${1-} == --core || ${1-} == --test || ${1-} == --lint ]]; then
         echo "install-deps: tests skip or fail without the equivalents of these Debian packages: ${missing[*]}" >&2

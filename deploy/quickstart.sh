@@ -6,6 +6,8 @@
 #   --secure         with TLS and ACLs: certificates for all, and a user who may only read
 #   --kafka          run three stock Kafka brokers instead of the demo brokers, produce and consume,
 #                    and kill the active controller (uses KAFKA_HOME, or fetches Kafka with Maven)
+#   --etcd           also serve etcd's API, to a tenant without a login (with --secure, to User:admin)
+#   --etcd-port E    the same on E, E+1 and E+2 (default 2379)
 #   --release        build optimized programs, which takes about three times as long
 #   --bin-dir DIR    use the programs in DIR instead of building them
 #   --data-dir DIR   keep the data there (default: a temporary directory, removed at the end)
@@ -15,7 +17,7 @@ set -euo pipefail
 caller_dir=$PWD
 cd "$(dirname "$0")/.."
 
-usage() { sed -n '2,13s/^# \{0,1\}//p' "$0"; }
+usage() { sed -n '2,15s/^# \{0,1\}//p' "$0"; }
 fail() {
     temporary=0 # the logs it may name are worth keeping
     echo "quickstart: $*" >&2
@@ -25,6 +27,7 @@ fail() {
 once=0
 secure=0
 kafka=0
+etcd_port=""
 preset=quick
 bin=""
 data_dir=""
@@ -34,6 +37,11 @@ while (($# > 0)); do
         --once) once=1 ;;
         --secure) secure=1 ;;
         --kafka) kafka=1 ;;
+        --etcd) etcd_port=${etcd_port:-2379} ;;
+        --etcd-port)
+            etcd_port=${2:?--etcd-port needs a number}
+            shift
+            ;;
         --release) preset=release ;;
         --bin-dir)
             bin=${2:?--bin-dir needs a directory}
@@ -76,6 +84,20 @@ for offset in "${port_offsets[@]}"; do
         fail "port $port is taken; stop what listens there, or choose others with --base-port"
     fi
 done
+
+if [[ -n $etcd_port ]]; then
+    ((!kafka)) || fail "--etcd cannot be combined with --kafka, because tenants and Kafka exclude each other"
+    [[ $etcd_port =~ ^[1-9][0-9]{0,4}$ ]] && ((etcd_port <= 65533)) ||
+        fail "--etcd-port $etcd_port: a number from 1 to 65533 is needed (2 ports above it are used)"
+    for port in "$etcd_port" $((etcd_port + 1)) $((etcd_port + 2)); do
+        if [[ " ${port_offsets[*]} " == *" $((port - base_port)) "* ]] ||
+            (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null; then
+            fail "port $port is taken; stop what listens there, or choose others with --etcd-port"
+        fi
+    done
+    command -v etcdctl >/dev/null || deploy/install-deps.sh --etcd ||
+        echo "quickstart: etcdctl could not be installed; curl works without it" >&2
+fi
 
 programs=(kvorumd kvorumctl)
 ((kafka)) || programs+=(demo_broker)
@@ -170,6 +192,7 @@ start_controller() {
     fi
     ((secure)) && flags=(--tls-directory "$certificates/controller-$node"
         --authorization on --super-users User:admin)
+    [[ -z $etcd_port ]] || flags+=(--etcd-listener "$host:$((etcd_port + node - 1))")
     setsid "$bin/kvorumd" run --data-dir "$dir" --client-listener "$host:$((base_port + node - 1))" \
         --controller-listener "$host:$((base_port + 9 + node))" \
         --http-listener "$host:$((base_port + 19 + node))" "${flags[@]}" \
@@ -247,6 +270,22 @@ if ((secure)); then
     code=0
     "${as_reader[@]}" topic delete quickstart || code=$?
     ((code == 8)) || fail "deleting as a user who may only read ended with $code instead of 8"
+fi
+
+if [[ -n $etcd_port ]]; then
+    principal=User:ANONYMOUS scheme=http tls_flags=""
+    if ((secure)); then
+        principal=User:admin scheme=https
+        tls_flags=" --cacert $certificates/admin/ca.crt --cert $certificates/admin/tls.crt --key $certificates/admin/tls.key"
+    fi
+    url=$scheme://$host
+    echo
+    echo "== a tenant, which is a private etcd"
+    if ! "${ctl[@]}" tenant describe quickstart >/dev/null 2>&1; then
+        "${ctl[@]}" tenant create quickstart --principal "$principal"
+    fi
+    echo "   etcdctl --endpoints $url:$etcd_port,$url:$((etcd_port + 1)),$url:$((etcd_port + 2))$tls_flags put greeting hello"
+    echo "   curl$tls_flags $url:$etcd_port/v3/kv/range -d '{\"key\": \"Z3JlZXRpbmc=\"}'"
 fi
 
 if ((once)); then

@@ -53,10 +53,12 @@ rpc::Listeners ListenersOf(const ServerConfig& config, ConnectionAcceptor::Handl
 
 std::string ListenersText(const ServerConfig& config, NodeId node_id) {
   const std::optional<HostPort> kafka = KafkaEndpoint(config);
-  return fmt::format("node={} clients={} controllers={} http={}{}", node_id,
+  const std::optional<HostPort> etcd = EtcdEndpoint(config);
+  return fmt::format("node={} clients={} controllers={} http={}{}{}", node_id,
                      ClientEndpoint(config).ToString(), config.controller_listener.ToString(),
                      config.http_listener.has_value() ? config.http_listener->ToString() : "off",
-                     kafka.has_value() ? " kafka=" + kafka->ToString() : "");
+                     kafka.has_value() ? " kafka=" + kafka->ToString() : "",
+                     etcd.has_value() ? " etcd=" + etcd->ToString() : "");
 }
 
 }  // namespace kvorum

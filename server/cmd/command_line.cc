@@ -108,6 +108,7 @@ struct DevFlags {
   std::optional<int32_t> controller_count;
   std::optional<int64_t> trouble_seed;
   std::string trouble_without;
+  bool serves_etcd = false;
 };
 
 void AddDev(CLI::App& app, DevFlags& flags, int& exit_code) {
@@ -117,11 +118,14 @@ void AddDev(CLI::App& app, DevFlags& flags, int& exit_code) {
       return UsageError("--trouble-without: " + std::string(kinds.status().message()));
     }
     const int32_t count = flags.controller_count.value_or(flags.trouble_seed.has_value() ? 3 : 1);
-    return RunDev(loaded, {count, flags.trouble_seed, *kinds});
+    return RunDev(loaded, {count, flags.trouble_seed, *kinds, flags.serves_etcd});
   };
   CLI::App* dev = AddConfigured(
       app, "dev", "Run one or more development controllers on loopback, with no setup",
       flags.config, exit_code, run);
+  dev->add_flag(
+      "--etcd", flags.serves_etcd,
+      "Serve etcd's API to a tenant without a login, on 127.0.0.1:2379 or on --etcd-listener");
   dev->option_defaults()->group("Options for testing brokers against a cluster in one process");
   dev->add_option("--controllers", flags.controller_count,
                   "Run this many controllers, 10 ports apart [1; with --trouble 3]")

@@ -29,7 +29,8 @@ std::vector<HostPort*> AddressesOf(ServerConfig& config) {
   std::vector<HostPort*> addresses = {&config.client_listener, &config.controller_listener};
   for (std::optional<HostPort>* address :
        {&config.http_listener, &config.client_advertised, &config.controller_advertised,
-        &config.kafka_listener, &config.kafka_advertised}) {
+        &config.kafka_listener, &config.kafka_advertised, &config.etcd_listener,
+        &config.etcd_advertised}) {
     if (address->has_value()) {
       addresses.push_back(&**address);
     }
@@ -126,6 +127,9 @@ ServerConfig DevCluster::ConfigOf(int32_t node_id) const {
       config.client_advertised.value_or(FromThisMachine(config.client_listener));
   config.controller_advertised =
       config.controller_advertised.value_or(FromThisMachine(config.controller_listener));
+  if (config.etcd_listener.has_value() && !config.etcd_advertised.has_value()) {
+    config.etcd_advertised = FromThisMachine(*config.etcd_listener);
+  }
   return config;
 }
 
@@ -182,13 +186,13 @@ int DevCluster::Start() {
   if (const absl::Status status = FormatNodes(); !status.ok()) {
     return RefuseStart(status, DirectoryExitCode(status));
   }
-  std::vector<ServerConfig> nodes = nodes_;
+  running_ = nodes_;
   if (options_.trouble_seed.has_value()) {
-    if (const absl::Status status = HideBehindTrouble(nodes); !status.ok()) {
+    if (const absl::Status status = HideBehindTrouble(running_); !status.ok()) {
       return RefuseStart(status, kExitPortTaken);
     }
   }
-  for (ServerConfig& node : nodes) {
+  for (ServerConfig& node : running_) {
     node.as_told = DescribeConfig({node, loaded_.sources});
     const absl::StatusOr<MetaProperties> properties = ReadIdentity(node);
     if (!properties.ok()) {

@@ -28,6 +28,7 @@ struct DevOptions {
   int32_t controller_count = 1;
   std::optional<int64_t> trouble_seed;
   std::set<faults::Kind> trouble_kinds;
+  bool serves_etcd = false;
 };
 
 // Returns INVALID_REQUEST if the options conflict with each other, the settings or the contents of
@@ -56,6 +57,8 @@ class DevCluster {
 
   std::string Endpoints() const;  // for clients: "127.0.0.1:7400,127.0.0.1:7410"
   std::string Describe() const;   // a line for each node
+  // Returns the settings with which the nodes listen, behind any fault injection.
+  const std::vector<ServerConfig>& running() const { return running_; }
 
   // These call the Daemon methods of the same name on every node.
   void LogState();
@@ -70,6 +73,7 @@ class DevCluster {
   const LoadedConfig loaded_;
   const DevOptions options_;
   std::vector<ServerConfig> nodes_;  // with the public ports
+  std::vector<ServerConfig> running_;
   std::vector<std::unique_ptr<Daemon>> daemons_;
   std::unique_ptr<faults::FaultInjector> fault_injector_;
 };

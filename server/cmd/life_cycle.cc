@@ -36,7 +36,7 @@ class LifeCycle {
         signals_(signals),
         host_(std::make_shared<ControllerHost>(config, parts_.security, WakeMainThread)) {}
 
-  std::optional<int> RunPhase(const std::string& greeting) {
+  std::optional<int> RunPhase(const std::function<std::string()>& greet) {
     host_->SetSource(nullptr);
     const absl::StatusOr<std::shared_ptr<FirstStateSource>> source = parts_.next_source();
     if (!source.ok()) {
@@ -48,7 +48,7 @@ class LifeCycle {
       return FailToStart(status);
     }
     if (!(*source)->is_waiting()) {
-      return Serve(config, greeting);
+      return Serve(config, greet);
     }
     const absl::Status listening = host_->Listen(config);
     const std::optional<int> exit_code =
@@ -82,7 +82,7 @@ class LifeCycle {
     return ExitCodeOf(delay.status());
   }
 
-  std::optional<int> Serve(ServerConfig& config, const std::string& greeting) {
+  std::optional<int> Serve(ServerConfig& config, const std::function<std::string()>& greet) {
     const absl::StatusOr<MetaProperties> properties = Identify(config);
     if (!properties.ok()) {
       return FailWith(kExitBadDirectory, properties.status());
@@ -94,6 +94,7 @@ class LifeCycle {
     if (started.daemon == nullptr) {
       return FailWith(started.exit_code, started.status);
     }
+    const std::string greeting = greet == nullptr ? "" : greet();
     AnnounceOnce("kvorumd ready " + started.daemon->Describe());
     if (!greeting.empty()) {
       PrintLine(greeting);
@@ -160,7 +161,7 @@ absl::StatusOr<ControllerParts> OpenDataDirectory(const ServerConfig& config) {
 
 int RunController(LoadedConfig& settings,
                   const std::function<absl::StatusOr<ControllerParts>(const ServerConfig&)>& open,
-                  const std::string& greeting) {
+                  const std::function<std::string()>& greet) {
   ServerConfig& config = settings.config;
   SignalWaiter signals(StopLimitOf(config));
   PrepareProcess(config);
@@ -175,7 +176,7 @@ int RunController(LoadedConfig& settings,
   LifeCycle life(config, *std::move(parts), signals);
   std::optional<int> exit_code;
   while (!exit_code.has_value()) {
-    exit_code = life.RunPhase(greeting);
+    exit_code = life.RunPhase(greet);
   }
   return *exit_code;
 }

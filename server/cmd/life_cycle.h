@@ -23,10 +23,11 @@ absl::StatusOr<ControllerParts> OpenDataDirectory(const ServerConfig& config);
 
 // Runs one controller until it is stopped, and returns the exit code. It alternates between waiting
 // for a cluster and serving as its member. `open` is called once the process and `settings` are
-// prepared, and `greeting` is printed once it serves.
+// prepared, and `greet` once it serves. Its result is printed after the line that announces
+// readiness.
 int RunController(LoadedConfig& settings,
                   const std::function<absl::StatusOr<ControllerParts>(const ServerConfig&)>& open =
                       OpenDataDirectory,
-                  const std::string& greeting = "");
+                  const std::function<std::string()>& greet = nullptr);
 
 }  // namespace kvorum

@@ -8,6 +8,8 @@ namespace {
 constexpr char kExamples[] = R"(
 # Try Kvorum with one controller on localhost:7400
 kvorumd dev
+# Also serve etcd's API, on port 2379
+kvorumd dev --etcd
 # Test a broker against three controllers with injected faults
 kvorumd dev --controllers 3 --trouble 1
 

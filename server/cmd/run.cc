@@ -19,6 +19,7 @@
 #include "server/base/errors.h"
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
+#include "server/cmd/dev_tenant.h"
 #include "server/cmd/life_cycle.h"
 #include "server/cmd/print.h"
 #include "server/cmd/process.h"
@@ -78,15 +79,17 @@ std::string DevDataText(const ServerConfig& config, bool is_temporary) {
                      is_temporary ? " (removed at the end; --data-dir keeps it)" : "");
 }
 
-std::string DevGreeting(const ServerConfig& config, bool is_temporary) {
+std::string DevGreeting(const ServerConfig& config, const std::string& etcd_text,
+                        bool is_temporary) {
   return fmt::format(
       "\nOne controller, for development. Try in another terminal:\n"
       "  kvorumctl --endpoints {0} status\n"
       "  kvorumctl --endpoints {0} entry put greeting hello\n"
       "  kvorumctl --endpoints {0} watch\n"
       "With a broker, demo_broker --id 1 --endpoints {0}, also: topic create orders --partitions "
-      "3\n{1}",
-      FromThisMachine(config.client_listener).ToString(), DevDataText(config, is_temporary));
+      "3\n{1}{2}",
+      FromThisMachine(config.client_listener).ToString(), etcd_text,
+      DevDataText(config, is_temporary));
 }
 
 int ServeDevCluster(const LoadedConfig& loaded, const DevOptions& options, bool is_temporary) {
@@ -100,6 +103,7 @@ int ServeDevCluster(const LoadedConfig& loaded, const DevOptions& options, bool 
     }
     return exit_code;
   }
+  const std::string etcd_text = options.serves_etcd ? CreateDevTenant(cluster.running()) : "";
   Announce(fmt::format("kvorumd ready nodes={} clients={}", options.controller_count,
                        cluster.Endpoints()));
   const std::optional<int64_t>& seed = options.trouble_seed;
@@ -109,7 +113,7 @@ int ServeDevCluster(const LoadedConfig& loaded, const DevOptions& options, bool 
       seed ? fmt::format(" with fault injection, seed {}", *seed) : ", for development",
       cluster.Describe(), cluster.Endpoints(),
       seed ? "kvorumctl broker check --id 7 -- demo_broker --id 7" : "kvorumctl status",
-      DevDataText(loaded.config, is_temporary)));
+      etcd_text + DevDataText(loaded.config, is_temporary)));
   cluster.BeginTrouble([](const std::string& line) {
     // A script may read the first line alone: its full pipe must not end the trouble.
     if (pollfd out{.fd = STDOUT_FILENO, .events = POLLOUT}; ::poll(&out, 1, 0) > 0) {
@@ -140,8 +144,10 @@ int RunDev(const LoadedConfig& asked, const DevOptions& options) {
     PrintError("`dev` runs its own quorum and cannot be an observer; unset observer");
     return kExitUsage;
   }
-  if (const absl::Status status = ValidateDevOptions(options, config); !status.ok()) {
-    PrintError(MessageOf(status));
+  absl::Status validity = options.serves_etcd ? EnableDevEtcd(loaded) : absl::OkStatus();
+  validity.Update(ValidateDevOptions(options, config));
+  if (!validity.ok()) {
+    PrintError(MessageOf(validity));
     return kExitUsage;
   }
   // Nothing of a development controller is reachable from outside unless asked for.
@@ -173,8 +179,10 @@ int RunDev(const LoadedConfig& asked, const DevOptions& options) {
     PrintError(std::string(status.message()));
     return DirectoryExitCode(status);
   }
-  const std::string greeting = DevGreeting(config, temporary != nullptr);
-  return RunController(loaded, OpenDataDirectory, greeting);
+  return RunController(loaded, OpenDataDirectory, [&] {
+    return DevGreeting(config, options.serves_etcd ? CreateDevTenant({config}) : "",
+                       temporary != nullptr);
+  });
 }
 
 }  // namespace kvorum

@@ -130,7 +130,8 @@ for name in ("server/bootstrap", "server/daemon", "server/kafka/take_over", "ser
     ARROWS[name] = ([below for below in ARROWS if not below.startswith(("client", "server/faults"))]
                     + ["kvorum/v1", TEXT, TLS], NO_ROCKSDB + NO_SPDLOG)
 ARROWS["server/cmd"] = ([below for below in ARROWS if not below.startswith("client")]
-                        + ["kvorum/v1", TEXT, TLS, "client/flags", "client/shown_text.h"], [])
+                        + ["kvorum/v1", TEXT, TLS, "client/flags", "client/shown_text.h",
+                           "client/controller_client.h"], [])
 PURE_FILES = ["server/kafka/take_over/agreement.h", "server/kafka/take_over/agreement.cc"]
 ENTRY_POINTS = ["server/main.cc", "server/aligned_alloc.cc", "server/kvorumctl.cc"]
 

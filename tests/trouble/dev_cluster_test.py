@@ -7,6 +7,7 @@ import socket
 import subprocess
 import tempfile
 import unittest
+import urllib.request
 
 import grpc
 from harness import FREE_PORTS, dev_cluster, try_run, wait_for
@@ -27,6 +28,12 @@ def verdicts(cluster):
     done = cluster.ctl("-o", "json", "broker", "check", "--id=7")
     points = json.loads(done.stdout or "{}").get("points", [])
     return {point["name"]: point["verdict"].removeprefix("VERDICT_") for point in points}
+
+
+def call_etcd(address, path, request):
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    with opener.open(f"http://{address}/v3/{path}", json.dumps(request).encode(), 30) as response:
+        return json.load(response)
 
 
 class DevClusterTest(unittest.TestCase):
@@ -53,6 +60,18 @@ class DevClusterTest(unittest.TestCase):
             with dev_cluster("--trouble=1", "--data-dir", data) as cluster:
                 self.expect(cluster.ctl("entry", "get", "greeting"), 0, "hello")
 
+    def test_etcd_has_a_tenant_once_ready_and_keeps_it(self):
+        for count in 1, 3:
+            with self.subTest(count), tempfile.TemporaryDirectory() as data:
+                for version in "12":
+                    with dev_cluster("--etcd", "--etcd-listener=127.0.0.1:0", f"--controllers={count}",
+                                     "--data-dir", data) as cluster:
+                        addresses = cluster.next_line("  etcdctl --endpoints").split()[2].split(",")
+                        self.assertEqual(len(set(addresses)), count)
+                        call_etcd(addresses[0], "kv/put", {"key": "YQ=="})
+                        found = call_etcd(addresses[-1], "kv/range", {"key": "YQ=="})
+                        self.assertEqual(found["kvs"][0]["version"], version)
+
     def test_refuses_what_does_not_fit(self):
         for words, text in {"run --trouble 1": "--trouble", "run --controllers 3": "--controllers",
                             "dev --controllers 0": "1 to 7", "dev --controllers 8": "1 to 7",
@@ -62,6 +81,8 @@ class DevClusterTest(unittest.TestCase):
                             "dev " + " ".join(only()): "no kind of trouble is left",
                             "dev --controllers 3 --node-id 2": "node-id",
                             "dev --controllers 3 --tls-directory none": "TLS is not supported",
+                            "dev --etcd --tls-directory none": "tenant create",
+                            "dev --etcd --kafka-listener 127.0.0.1:0": "exclude each other",
                             "dev --controllers 3 --client-advertised localhost:65530": "too few ports"}.items():
             with self.subTest(words):
                 self.expect(try_run("kvorumd", *words.split(), *FREE_PORTS), 1, text)
