@@ -185,6 +185,7 @@ class Http2Session final : public Session {
   }
 
   int OnBeginFrame(const nghttp2_frame_hd* frame) {
+    is_client_leaving_ = is_client_leaving_ || frame->type == NGHTTP2_GOAWAY;
     if (frame->type == NGHTTP2_HEADERS) {
       request_.Clear();
       head_timer_.Restart();
@@ -256,7 +257,7 @@ class Http2Session final : public Session {
                frame->rst_stream.error_code == NGHTTP2_PROTOCOL_ERROR) {
       head_timer_.Stop();  // an invalid head never arrives as a frame
     } else if (frame->hd.type == NGHTTP2_GOAWAY && frame->goaway.error_code != NGHTTP2_NO_ERROR &&
-               problem().empty()) {
+               problem().empty() && !is_client_leaving_) {
       set_problem(fmt::format("the request is not valid HTTP/2: {}",
                               nghttp2_http2_strerror(frame->goaway.error_code)));
     }
@@ -289,6 +290,9 @@ class Http2Session final : public Session {
   bool has_pinged_ = false;
   bool has_failed_ = false;
   bool is_stopping_ = false;
+  // Go's gRPC client closes with a GOAWAY frame that names one of its own streams. nghttp2 treats
+  // that as a protocol error, which is not worth a report.
+  bool is_client_leaving_ = false;
   TickTimer head_timer_;
   TickTimer silence_timer_;
 };

@@ -77,6 +77,21 @@ TEST_F(ConnectionLimitsTest, RefusesLargeAndMalformedHeads) {
   EXPECT_EQ(StatusOf(client.Call(kPutPath, Framed(""), {{"a", large.substr(2 << 10)}})), "0: ");
 }
 
+TEST_F(ConnectionLimitsTest, ReportsAProtocolErrorButNotTheFarewellOfGosClient) {
+  const std::string go_away("\0\0\x08\x07\0\0\0\0\0\0\0\0\x01\0\0\0\0", 17);  // names stream 1
+  const std::string data_without_stream("\0\0\0\0\0\0\0\0\0", 9);
+  for (const auto& [frame, rejections] : {std::pair(go_away, 0), {data_without_stream, 1}}) {
+    {
+      Http2Client client(port());
+      client.Call(kPutPath, Framed(""));
+      client.socket().Send(frame);
+      client.socket().ReceiveAll();
+    }
+    ASSERT_TRUE(HasNoConnections());
+    EXPECT_EQ(server_->numbers().rejections, rejections);
+  }
+}
+
 TEST_F(ConnectionLimitsTest, PingsASilentClientAndClosesItIfItDoesNotReply) {
   options_.limits.ping_after = options_.limits.linger = kShortLimit;
   options_.limits.ping_reply = std::chrono::seconds(1);
