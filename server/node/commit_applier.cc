@@ -62,7 +62,7 @@ bool CommitApplier::Apply(const std::vector<RecordBatch>& batches, const Metadat
     // A tenant's batch has no public record, and the publish loop would only keep its bytes.
     const bool is_of_tenant = is_metadata && Replay(batch, parser, delta);
     chain_hash_ = batch.chain_hash;
-    applied_bytes_ += static_cast<int64_t>(batch.encoded_size());
+    applied_bytes_ += is_of_tenant ? 0 : static_cast<int64_t>(batch.encoded_size());
     provenance = {batch.end_offset(), batch.epoch, batch.append_time_ms};
     feed_.OnCommit({batch.base_offset, batch.end_offset(), batch.epoch,
                     batch.is_control || is_of_tenant ? nullptr : batch.payload,

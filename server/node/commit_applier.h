@@ -40,7 +40,7 @@ class CommitApplier {
   const std::shared_ptr<const MetadataImage>& image() const { return image_; }
   // Of the log below applied_end().
   uint64_t chain_hash() const { return chain_hash_; }
-  // Returns a counter of the applied bytes. It jumps when a snapshot replaces the image.
+  // Returns a counter of the applied bytes, without the tenants'. It jumps at a snapshot.
   int64_t applied_bytes() const { return applied_bytes_; }
 
  private:

@@ -337,7 +337,6 @@ void Node::OnCommittedRead(Now now, const absl::StatusOr<std::vector<RecordBatch
 
 void Node::Apply(Now now, const std::vector<RecordBatch>& batches) {
   controller_.BeforeCommit();
-  const int64_t bytes_before = applier_.applied_bytes();
   if (!applier_.Apply(batches, controller_.latest().get())) {
     is_apply_paused_ = true;
     ports_.host.Post([this](Now) {
@@ -345,7 +344,12 @@ void Node::Apply(Now now, const std::vector<RecordBatch>& batches) {
       is_apply_due_ = true;
     });
   }
-  snapshots_.OnApplied(applier_.applied_bytes() - bytes_before);
+  int64_t bytes = 0;
+  for (const RecordBatch& batch : batches) {
+    const bool is_applied = batch.end_offset() <= applier_.applied_end();
+    bytes += is_applied ? static_cast<int64_t>(batch.encoded_size()) : 0;
+  }
+  snapshots_.OnApplied(bytes);
   OnApplied(now);
   MaybeMakeSnapshot(now);
 }

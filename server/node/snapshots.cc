@@ -11,10 +11,26 @@
 #include "server/base/mutants.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/record_codec.h"
+#include "server/metadata/tenants/tenant.h"
 #include "storage/snapshot_rules.h"
 
 namespace kvorum {
 namespace {
+
+// A tenant's sizes include overheads for memory, of which a snapshot needs only a part.
+int64_t EstimateTenantBytes(const TenantsImage& image) {
+  constexpr int64_t kUnusedPerKey = 96;
+  constexpr int64_t kUnusedPerChange = 64;
+  constexpr int64_t kBytesPerLease = 16;
+  int64_t bytes = static_cast<int64_t>(image.lease_count) * kBytesPerLease;
+  for (const auto& [id, tenant] : image.by_id) {
+    const tenants::Keyspace& keyspace = tenant->keyspace;
+    bytes += keyspace.bytes() - static_cast<int64_t>(keyspace.keys().size()) * kUnusedPerKey +
+             keyspace.history_bytes() -
+             static_cast<int64_t>(keyspace.changes().size()) * kUnusedPerChange;
+  }
+  return bytes;
+}
 
 // Estimates the encoded size of the kinds of metadata that can be large.
 int64_t EstimateBytes(const MetadataImage& image) {
@@ -23,7 +39,7 @@ int64_t EstimateBytes(const MetadataImage& image) {
       image.entries().total.count +
       static_cast<int64_t>(image.topics().partition_count + image.requests().count);
   return image.entries().total.bytes + static_cast<int64_t>(image.requests().bytes) +
-         records * kBytesPerRecord;
+         records * kBytesPerRecord + EstimateTenantBytes(image.tenants());
 }
 
 }  // namespace
