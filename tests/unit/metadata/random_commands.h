@@ -8,6 +8,7 @@
 #include "server/metadata/sessions/locks.h"
 #include "tests/support/requests.h"
 #include "tests/unit/metadata/metadata_world.h"
+#include "tests/unit/metadata/random_tenants.h"
 
 namespace kvorum {
 
@@ -97,6 +98,7 @@ class RandomCommands {
         random_.OneIn(1, 2) ? ChangeAcls() : ChangeBlocks();
         TogglePolicy();
         TogglePause();
+        ChangeTenant();
         break;
       case 13:
         ChangeCredentials();
@@ -425,6 +427,13 @@ class RandomCommands {
     remove.set_name("p");
     EXPECT_TRUE(world_.image().features().metadata_level() < kPoliciesLevel ||
                 world_.Run(remove).ok() || world_.Run(set).ok());
+  }
+
+  void ChangeTenant() {
+    if (world_.image().features().metadata_level() >= kTenantsLevel &&
+        !world_.image().kafka().is_enabled()) {
+      ChangeTenantRandomly(world_, random_);
+    }
   }
 
   void TogglePause() {

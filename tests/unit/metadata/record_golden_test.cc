@@ -3,6 +3,7 @@
 // the files anew; commit that only if you understand the difference.
 
 #include <fmt/format.h>
+#include <google/protobuf/text_format.h>
 
 #include <cstdlib>
 #include <fstream>
@@ -38,6 +39,35 @@ void AddStoreSamples(std::map<std::string, v1::MetadataRecord>& samples) {
   limits.set_namespace_("orders");
   limits.set_max_entry_count(200'000);
   limits.set_max_size_bytes(1 << 30);
+}
+
+void AddTenantSamples(std::map<std::string, v1::MetadataRecord>& samples) {
+  const std::map<std::string, std::string> texts = {
+      {"tenant",
+       R"(tenant { id: 7 name: "app" secret: "s" state: TENANT_STATE_IMPORTING max_bytes: 1000
+          max_history_bytes: 2000 max_leases: 30 generation: 4 base_revision: 5 import_id: 6
+          import_revision: 70 revision: 80 compacted: -1 trimmed: -1 change: "begin an import"
+          bindings { principal: "User:app" read_only: true
+                     password { salt: "salt" iterations: 4096 stored_key: "key" } } })"},
+      {"remove_tenant", R"(remove_tenant { tenant_id: 7 name: "app" })"},
+      {"tenant_revision",
+       R"(tenant_revision { tenant_id: 7 revision: 81 ended_lease: 9 change_count: 3
+          operations { key: "a" value: "v" lease: -2 }
+          operations { key: "b" is_deletion: true range_end: "c" } })"},
+      {"tenant_lease", "tenant_lease { tenant_id: 7 lease_id: 9 ttl_seconds: 60 }"},
+      {"tenant_compaction", "tenant_compaction { tenant_id: 7 compacted: 50 trimmed: 40 }"},
+      {"tenant_content",
+       R"(tenant_content { tenant_id: 7 leases { lease_id: 9 ttl_seconds: 60 }
+          keys { key: "a" value: "v" create_revision: 2 mod_revision: 3 version: 2 lease: 9
+                 index: 1 in_history: true }
+          changes { revision: 4 index: 1 before { key: "b" } is_deletion: true } })"},
+      {"tenant_purge", "tenant_purge { tenant_id: 7 count: 10000 }"},
+      {"etcd_member", R"(etcd_member { node_id: 1 url: "http://one:2379" })"},
+      {"write_reason_of_tenant",
+       "write_reason { outcome { process: 1 batch: 2 index: 3 revision: 4 steps: [1, 0, 5] } }"}};
+  for (const auto& [name, text] : texts) {
+    EXPECT_TRUE(google::protobuf::TextFormat::ParseFromString(text, &samples[name])) << name;
+  }
 }
 
 void AddServiceSamples(std::map<std::string, v1::MetadataRecord>& samples) {
@@ -348,6 +378,7 @@ std::map<std::string, v1::MetadataRecord> SampleRecords() {
   AddClaimSamples(samples);
   AddServiceSamples(samples);
   AddStoreSamples(samples);
+  AddTenantSamples(samples);
   samples["kafka_remove_acl"] = samples["remove_access_control_entry"];
   samples["kafka_remove_acl"].mutable_remove_access_control_entry()->set_was_of_entries(true);
   v1::EntryRecord& lock = *samples["entry_of_lock"].mutable_entry();

@@ -1,0 +1,1 @@
+kvorum_test(tenants_unit_test LABEL unit DEPS kvorum_etcd_front kvorum_controller kvorum_client_headers)
