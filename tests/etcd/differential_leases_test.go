@@ -129,7 +129,8 @@ func (d *differential) acquire(name string, lease int64, m method, request proto
 		d.awaitCleanup(key)
 		return
 	}
-	if d.percent(25) {
+	// etcd lets a candidate win although its key is gone, and Kvorum deliberately does not.
+	if m == lockMethod && d.percent(40) {
 		d.compare(d.route(), revokeMethod, &pb.LeaseRevokeRequest{ID: lease})
 	}
 	for _, kv := range queue {

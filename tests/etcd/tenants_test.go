@@ -170,7 +170,7 @@ func TestDiagnosticsHideValuesAndSecrets(t *testing.T) {
 	c.Ctl("backup", "save", backup)
 
 	texts := map[string]string{"a live stream": stream.Log()}
-	for _, command := range []string{"watch --count=1 -o json", "history", "bundle -", "tenant list -o json", "tenant describe alice -o json"} {
+	for _, command := range []string{"watch --for=1s -o json", "history", "bundle -", "tenant list -o json", "tenant describe alice -o json"} {
 		texts[command] = c.Ctl(strings.Fields(command)...)
 	}
 	member.Stop(syscall.SIGTERM)

@@ -72,13 +72,17 @@ func Command(program string, args ...string) *exec.Cmd {
 
 // Output runs a command, and returns its standard output. An error includes its standard error.
 func Output(command *exec.Cmd) (string, error) {
-	var problems strings.Builder
-	command.Stderr = &problems
-	output, err := command.Output()
-	if err != nil {
-		err = fmt.Errorf("%s: %w\n%s%s", command, err, output, &problems)
+	var output, problems strings.Builder
+	command.Stdout, command.Stderr = &output, &problems
+	err := command.Start()
+	if err == nil {
+		defer time.AfterFunc(Timeout, func() { command.Process.Kill() }).Stop()
+		err = command.Wait()
 	}
-	return string(output), err
+	if err != nil {
+		err = fmt.Errorf("%s: %w\n%s%s", command, err, &output, &problems)
+	}
+	return output.String(), err
 }
 
 // Process is a child process that appends its output to a file.
