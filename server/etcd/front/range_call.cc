@@ -56,6 +56,8 @@ class RangeCall final : public FrontCall {
  private:
   static constexpr size_t kPartBytes = size_t{64} << 10;
   static constexpr size_t kBufferedBytes = size_t{256} << 10;  // by the sink
+  // As in etcd, so that a client's tests see several chunks with little data.
+  static constexpr size_t kFirstChunkKeys = 10;
 
   absl::Status Handle(std::string_view message) override {
     KVORUM_RETURN_IF_ERROR(Parse(message, request_));
@@ -104,7 +106,9 @@ class RangeCall final : public FrontCall {
 
   void AppendKeys(size_t max_bytes, int64_t& budget, std::string& out) {
     const std::vector<tenants::KeyVersion>& keys = scan_->keys();
-    for (; next_ < keys.size() && out.size() < max_bytes; ++next_) {
+    const bool is_first_chunk = method() == Method::kRangeStream && next_ == 0;
+    const size_t end = is_first_chunk ? std::min(keys.size(), kFirstChunkKeys) : keys.size();
+    for (; next_ < end && out.size() < max_bytes; ++next_) {
       wire::AppendKey(etcdserverpb::RangeResponse::kKvsFieldNumber, keys[next_], scan_->detail(),
                       out);
     }
