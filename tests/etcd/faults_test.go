@@ -72,6 +72,35 @@ func TestNoWriteFailsWhenTheLeaderIsKilled(t *testing.T) {
 	requireEqual(t, "the revision, if each write took effect once", ok(survivors.Get(ctx, "0"))(t).Header.Revision, count.Load()+1)
 }
 
+// After a restart, the first member to return cannot catch up until the second is back.
+func TestClientsOutlastAStartingMember(t *testing.T) {
+	t.Parallel()
+	c, ctx := cluster.Start(t, cluster.Options{}), bounded(t)
+	starting := c.Members[0]
+	client := clientOf(c, starting)
+	events := client.Watch(ctx, "key", clientv3.WithCreatedNotify())
+	<-events
+	for _, m := range c.Members {
+		m.Kill()
+	}
+	starting.Launch()
+	cluster.Eventually(t, "the member refuses a call that requires a leader", func() error {
+		_, err := pb.NewKVClient(client.ActiveConnection()).Range(clientv3.WithRequireLeader(ctx), &pb.RangeRequest{Key: fromKey})
+		if !errors.Is(rpctypes.Error(err), rpctypes.ErrNoLeader) {
+			return fmt.Errorf("got %v", err)
+		}
+		return nil
+	})
+	c.Members[1].Launch()
+	// On a slow machine, the election can outlast the server's timeout.
+	for _, err := client.Put(ctx, "key", "value"); err != nil; _, err = client.Put(ctx, "key", "value") {
+		requireError(t, err, rpctypes.ErrTimeout)
+	}
+	response := <-events
+	cluster.Must(t, response.Err())
+	requireEqual(t, "the watch has resumed", len(response.Events) > 0, true)
+}
+
 func TestLeasesSurviveARestart(t *testing.T) {
 	t.Parallel()
 	c, ctx := cluster.Start(t, cluster.Options{Etcd: *onEtcd}), bounded(t)

@@ -105,12 +105,21 @@ void Front::BeginShutdown() { context_->member.is_stopping = true; }
 
 std::shared_ptr<Call> Front::Open(CallHead head, CallSink& sink) {
   const Now now = context_->host.ReadClock();
-  if (const absl::Status status = context_->member.CheckAvailable(now.now, head.requires_leader);
-      !status.ok()) {
-    sink.Finish(status);
+  const bool needs_tenant = head.method != Method::kHealth && head.method != Method::kAuthenticate;
+  absl::Status status = context_->member.CheckAvailable(now.now, head.requires_leader);
+  if (status.ok() && !context_->member.has_caught_up) {
+    // Clients do not repeat a refused write, so calls wait. Watches are reopened anyway, and too
+    // many of them would exhaust the budget of waiting calls.
+    if (needs_tenant && !head.requires_leader && head.method != Method::kWatch) {
+      return StartCall(*context_, &MakeDeferredCall, head, {}, sink);
+    }
+    status = ToStatus(Error::kNoLeader);
+  }
+  if (!status.ok()) {
+    sink.Finish(KeepWatchResumable(status, head.method, head.requires_leader));
     return nullptr;
   }
-  if (head.method == Method::kHealth || head.method == Method::kAuthenticate) {
+  if (!needs_tenant) {
     return context_->open(head, {}, sink);
   }
   absl::StatusOr<Grant> grant = context_->access.Admit(head, now.wall_ms);

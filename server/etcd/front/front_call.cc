@@ -7,6 +7,12 @@
 
 namespace kvorum::etcd {
 
+absl::Status KeepWatchResumable(const absl::Status& status, Method method, bool requires_leader) {
+  const bool would_close =
+      method == Method::kWatch && !requires_leader && status == ToStatus(Error::kNoLeader);
+  return would_close ? ToStatus(Error::kLeaderChanged) : status;
+}
+
 FrontCall::FrontCall(Start start)
     : context_(start.context),
       method_(start.head.method),
@@ -102,7 +108,7 @@ void FrontCall::Finish(const absl::Status& status) {
   }
   CallSink& sink = *sink_;
   End(status.code());
-  sink.Finish(status);
+  sink.Finish(KeepWatchResumable(status, method_, requires_leader_));
 }
 
 void FrontCall::End(absl::StatusCode code) {

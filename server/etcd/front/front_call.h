@@ -122,6 +122,10 @@ class FrontCall : public Call, public Task, public std::enable_shared_from_this<
   bool was_cancelled_ = false;
 };
 
+// Replaces "no leader" for a watch that does not require one. etcd's Go client closes its watches
+// permanently after that error, and resumes them after any other UNAVAILABLE.
+absl::Status KeepWatchResumable(const absl::Status& status, Method method, bool requires_leader);
+
 // Returns the name under which a tenant is charged in the budgets.
 inline std::string_view OwnerOf(const tenants::Tenant& tenant) { return tenant.settings->name(); }
 

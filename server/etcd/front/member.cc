@@ -12,7 +12,7 @@ namespace kvorum::etcd {
 
 absl::Status Member::CheckAvailable(TimePoint now, bool requires_leader) const {
   const bool is_available =
-      has_caught_up && !freshness.is_superseded && !(requires_leader && freshness.is_stale(now));
+      !freshness.is_superseded && !(requires_leader && freshness.is_stale(now));
   return is_available ? absl::OkStatus() : ToStatus(Error::kNoLeader);
 }
 

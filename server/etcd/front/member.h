@@ -24,7 +24,8 @@ struct Member {
   bool has_caught_up = false;  // since its start
   bool is_stopping = false;
 
-  // Returns etcd's "no leader" unless this member may answer a call.
+  // Returns etcd's "no leader" if this member is superseded, or is stale for a call that requires a
+  // leader.
   absl::Status CheckAvailable(TimePoint now, bool requires_leader) const;
 
   etcdserverpb::ResponseHeader MakeHeader(TenantId tenant, tenants::Revision revision) const;
