@@ -10,6 +10,7 @@
 #include "server/admin/client_lists.h"
 #include "server/admin/inventory.h"
 #include "server/admin/page.h"
+#include "server/admin/tenant_lists.h"
 #include "server/base/status_macros.h"
 #include "server/config/listeners.h"
 #include "server/runtime/await.h"
@@ -47,7 +48,7 @@ absl::StatusOr<std::string> AnswerInventory(NodeRunner& runner, const ImageQuery
 
 Inventory::Result RefuseClientList(const InventorySource& /*source*/, std::string_view /*query*/) {
   return absl::NotFoundError(
-      "The web UI does not list clients when authorization is on, because it has no "
+      "The web UI does not list clients or tenants when authorization is on, because it has no "
       "authentication. Use kvorumctl instead.");
 }
 
@@ -86,7 +87,16 @@ void AddInventoryPages(NodeRunner& runner, const ServerConfig& config, HttpEndpo
   add_clients("/api/subscribers", [&runner](const auto& /*source*/, auto query) {
     return ListSubscribersPage(runner.publisher(), query);
   });
-  add("/api/counts", &Inventory::Counts);
+  add_clients("/api/tenants",
+              [](const auto& source, auto query) { return ListTenantsPage(*source.image, query); });
+  add_clients("/api/tenant", [](const auto& source, auto query) {
+    return DescribeTenantPage(*source.image, query);
+  });
+  serve("/api/counts", [access](const auto& source, auto query) -> Inventory::Result {
+    KVORUM_ASSIGN_OR_RETURN(JsonObject counts,
+                            Inventory(*source.image, source.nodes, access).Counts(query));
+    return AddStoreSummary(std::move(counts), *source.image, access);
+  });
   add("/api/topics", &Inventory::ListTopics);
   add("/api/topic", &Inventory::DescribeTopic);
   add("/api/reassignments", &Inventory::ListReassignments);

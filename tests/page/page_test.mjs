@@ -15,6 +15,7 @@ import {fileURLToPath} from 'node:url';
 import {BrokerFleet} from './broker_fleet.mjs';
 import {Cluster} from './cluster.mjs';
 import {loadPrerequisites} from './prerequisites.mjs';
+import {testTenants} from './tenants.mjs';
 
 const MARKUP = '<img src="http://192.0.2.1/x" onerror="alert(1)"><script>alert(2)</script>';
 const FLAGS = ['--disable-quic', '--no-first-run', '--disable-background-networking', '--disable-component-update',
@@ -308,6 +309,7 @@ test('where rights count there is a page only if the settings say so', async () 
   try {
     await secured.ctl('status', '--until-tolerates', '1');
     await secured.ctl('entry', 'put', 'greeting', 'hello', '--reason', 'ticket 4711');
+    await secured.ctl('tenant', 'create', 'shop');
     const [closed, ...open_] = secured.nodes;
     for (const route of ['/', '/api/overview', '/api/counts', '/api/topics', '/api/brokers']) {
       assert.equal((await request(closed, {path: route})).status, 404, route);
@@ -319,10 +321,12 @@ test('where rights count there is a page only if the settings say so', async () 
       assert.ok(commits.some((commit) => commit.principal === 'User:admin' && commit.reason === 'ticket 4711'));
     }
     const shown = await open(open_[0]);
-    await shown.getByText('User:admin').waitFor();
+    await shown.getByText('User:admin').first().waitFor();
+    await shown.getByText('This cluster has 1 tenant.').waitFor();
+    assert.doesNotMatch((await request(open_[0], {path: '/api/counts'})).body, /shop/);
     await inspect('secured', shown);
     for (const route of ['/api/topics', '/api/topic?name=orders', '/api/reassignments', '/api/sessions', '/api/locks', '/api/subscribers',
-      '/api/namespaces']) {
+      '/api/namespaces', '/api/tenants', '/api/tenant?name=shop']) {
       assert.match((await request(open_[0], {path: route})).body, /when authorization is on/, route);
     }
     await shown.getByRole('link', {name: 'Topics', exact: true}).click();
@@ -484,4 +488,9 @@ test('the console works with 10,000 topics and 100 brokers', async () => {
     fleet?.stop();
     await large.stop();
   }
+});
+
+test('the first page shows the store and the tenants, but no key or value', async () => {
+  const show = async (node) => { await page?.close(); page = await open(node); };
+  await testTenants(programs, {show, sees, follow, go, request, inspectBothWidths});
 });

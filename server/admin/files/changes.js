@@ -24,6 +24,8 @@ function resourceText(change, size) {
       return `quota ${change.setting || ''}`;
     case 'credential':
       return `credential of ${name}`;
+    case 'tenant':
+      return `tenant ${name}${change.setting ? ` (${change.setting})` : ''}`;
     default:
       return `${kind} ${name}`;
   }

@@ -1,21 +1,32 @@
-// Renders namespaces, sessions, locks and subscribers.
-import {note, section, summary, table} from './dom.js';
-import {NONE, bytes, count, digits, duration} from './format.js';
+// Renders the store, namespaces, sessions, locks and subscribers.
+import {facts, note, section, summary, table} from './dom.js';
+import {NONE, bytes, count, digits, duration, limited, use} from './format.js';
 import {emptyText, link, pager} from './route.js';
+import {usageBar} from './status.js';
 
 // A list has its own view for later pages, because a URL holds one cursor.
 const more = (view, route, next) => (route.view === view ? pager(route, next) : next && summary(link(view, {from: next}, `More ${view}`)));
 
-const entriesText = ({entryCount, maxEntryCount}) => `${digits(entryCount)} of ${digits(maxEntryCount)}`;
-const sizeText = ({sizeBytes, maxSizeBytes}) => `${bytes(sizeBytes)} of ${bytes(maxSizeBytes)}`;
-const usedText = (use) => `${Math.floor(100 * Math.max(use.entryCount / use.maxEntryCount, use.sizeBytes / use.maxSizeBytes))}%`;
+const entriesText = ({entryCount, maxEntryCount}) => limited(digits, entryCount, maxEntryCount);
+const sizeText = ({sizeBytes, maxSizeBytes}) => limited(bytes, sizeBytes, maxSizeBytes);
+const usedBar = (part) => usageBar(Math.max(use(part.entryCount, part.maxEntryCount), use(part.sizeBytes, part.maxSizeBytes)));
+
+// `counts` is the response of /api/counts, or empty if there is none.
+export function storeSection(counts) {
+  return counts.maxEntryCount > 0 && section('store', counts.restricted ? 'Store' : link('clients', {}, 'Store'), facts([
+    ['Entries', entriesText(counts)],
+    ['Size', sizeText(counts)],
+    ['Used', usedBar(counts)],
+    ['Sessions', digits(counts.sessionCount)],
+  ]));
+}
 
 export function namespacesSection(store, route) {
   return section('namespaces', 'Namespaces', summary(`The store holds ${entriesText(store)} entries, and ${sizeText(store)}.`), table([
     ['Namespace', 'name', ({name}) => name || '(default)'],
     ['Entries', 'wide number', entriesText],
     ['Size', 'wide number', sizeText],
-    ['Used', 'number', usedText],
+    ['Used', 'number', usedBar],
   ], store.namespaces), more('namespaces', route, store.next));
 }
 

@@ -23,3 +23,8 @@ export function bytes(size) {
   const amount = size / 1024 ** power;
   return `${amount.toFixed(power > 0 && amount < 10 ? 1 : 0)}\u00a0${units[power]}`;
 }
+
+// Returns a text such as "3 of 10", in which `format` has formatted both amounts.
+export const limited = (format, amount, limit) => `${format(amount)} of ${format(limit)}`;
+// Returns the used part of a limit in whole percent.
+export const use = (amount, limit) => Math.floor(100 * amount / limit);

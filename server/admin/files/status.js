@@ -1,5 +1,5 @@
 // Renders the banner, the counts and the problems. The server computes health, and this file only displays it.
-import {badge, el, section, separated} from './dom.js';
+import {badge, bar, el, section, separated} from './dom.js';
 import {NONE, digits, duration, number} from './format.js';
 import {link} from './route.js';
 
@@ -12,6 +12,9 @@ export const problemsOf = (overview) => overview.health?.problems || [];
 
 // Shows the parts of `text` that are between backticks as code.
 export const withCode = (text) => text.split('`').map((part, i) => (i % 2 === 1 ? el('code', {}, part) : part));
+
+// Shows the used percentage of a limit, and highlights it from the threshold of the alerts.
+export const usageBar = (percent) => bar(percent, 100, percent >= 80 ? badge('warn', `${percent}%`) : `${percent}%`);
 
 export function bannerOf(overview) {
   const {health} = overview;

@@ -2,14 +2,15 @@
 import {balanceSection, loadSection, moveColumns} from './balance.js';
 import {brokerSection, brokersSections, unhealthyBrokersSection} from './brokers.js';
 import {changesSection} from './changes.js';
-import {locksSection, namespacesSection, sessionsSection, subscribersSection} from './clients.js';
+import {locksSection, namespacesSection, sessionsSection, storeSection, subscribersSection} from './clients.js';
 import {controllersSection} from './controllers.js';
 import {withQuery} from './route.js';
 import {problemsSection} from './status.js';
+import {firstTenantsSection, tenantSections, tenantsSection} from './tenants.js';
 import {reassignmentsSection, topicSections, topicsSection, unhealthyPartitionsSection} from './topics.js';
 
 export const TABS = [['overview', 'Overview'], ['topics', 'Topics'], ['brokers', 'Brokers'], ['reassignments', 'Reassignments'],
-                     ['clients', 'Clients']];
+                     ['clients', 'Clients'], ['tenants', 'Tenants']];
 
 export const VIEWS = new Map(Object.entries({
   overview: {
@@ -18,7 +19,7 @@ export const VIEWS = new Map(Object.entries({
     render: (_, {overview, counts}) => [
       problemsSection(overview),
       overview.quorum && [unhealthyBrokersSection(overview), unhealthyPartitionsSection(overview, counts.restricted),
-                          controllersSection(overview), changesSection(overview)],
+                          controllersSection(overview), storeSection(counts), firstTenantsSection(counts), changesSection(overview)],
     ],
   },
   clients: {
@@ -41,6 +42,16 @@ export const VIEWS = new Map(Object.entries({
     tab: 'clients',
     urls: ({from}) => [withQuery('/api/sessions', {from})],
     render: ([page], {route}) => sessionsSection(page, route),
+  },
+  tenants: {
+    tab: 'tenants',
+    urls: ({from}) => [withQuery('/api/tenants', {from})],
+    render: ([page], {route}) => tenantsSection(page, route),
+  },
+  tenant: {
+    tab: 'tenants',
+    urls: ({name}) => [withQuery('/api/tenant', {name})],
+    render: ([tenant]) => tenantSections(tenant),
   },
   topics: {
     tab: 'topics',
