@@ -206,6 +206,41 @@ tests:
           - {labels: '{alertname="KvorumNamespaceFilling"}', value: 1}
           - {labels: '{alertname="KvorumStoreFilling"}', value: 1}
 
+  - name: a tenant fills up, which two controllers report
+    interval: 1m
+    input_series:
+      - *up
+      - *active
+      - {series: 'kvorum_tenant_bytes{job="kvorum",instance="a",tenant="app"}', values: '70+1x20'}
+      - {series: 'kvorum_tenant_bytes{job="kvorum",instance="b",tenant="app"}', values: '70+1x20'}
+      - {series: 'kvorum_tenant_bytes{job="kvorum",instance="a",tenant="idle"}', values: '70+0x20'}
+      - {series: 'kvorum_tenant_max_bytes{job="kvorum",instance="a",tenant="app"}', values: '100+0x20'}
+      - {series: 'kvorum_tenant_max_bytes{job="kvorum",instance="b",tenant="app"}', values: '100+0x20'}
+      - {series: 'kvorum_tenant_max_bytes{job="kvorum",instance="a",tenant="idle"}', values: '100+0x20'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 14m, exp_samples: []}
+      - expr: *firing
+        eval_time: 16m
+        exp_samples: [{labels: '{alertname="KvorumTenantFilling"}', value: 1}]
+
+  - name: the limit cuts one tenant's history, while another compacts its own and a controller has just restarted
+    interval: 1m
+    input_series:
+      - *up
+      - *active
+      - {series: 'kvorum_tenant_oldest_change_age_seconds{job="kvorum",instance="a",tenant="busy"}', values: '900+0x9 200+0x20'}
+      - {series: 'kvorum_tenant_oldest_change_age_seconds{job="kvorum",instance="b",tenant="busy"}', values: '10+0x30'}
+      - {series: 'kvorum_tenant_history_bytes{job="kvorum",instance="a",tenant="busy"}', values: '92+0x30'}
+      - {series: 'kvorum_tenant_max_history_bytes{job="kvorum",instance="a",tenant="busy"}', values: '100+0x30'}
+      - {series: 'kvorum_tenant_oldest_change_age_seconds{job="kvorum",instance="a",tenant="tidy"}', values: '60+0x30'}
+      - {series: 'kvorum_tenant_history_bytes{job="kvorum",instance="a",tenant="tidy"}', values: '5+0x30'}
+      - {series: 'kvorum_tenant_max_history_bytes{job="kvorum",instance="a",tenant="tidy"}', values: '100+0x30'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - expr: *firing
+        eval_time: 21m
+        exp_samples: [{labels: '{alertname="KvorumTenantHistoryShort"}', value: 1}]
+
   - name: a disk becomes slow, then all of them
     interval: 1m
     input_series:

@@ -185,6 +185,31 @@ groups:
           description: >-
             At the limit, writes that add data to this namespace fail. Delete entries, or raise the limit.
 
+      - alert: KvorumTenantFilling
+        expr: max by (job, namespace, tenant) (kvorum_tenant_bytes / kvorum_tenant_max_bytes) >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumtenantfilling
+          summary: "{{ $labels.job }}: tenant {{ $labels.tenant }} has used {{ $value | humanizePercentage }} of its limit"
+          description: >-
+            At the limit, writes that grow this tenant fail. Run `kvorumctl tenant list`, and delete keys or raise the limit.
+
+      - alert: KvorumTenantHistoryShort
+        # The leader compacts a full history to 90% of its limit. A smaller one is short because it is new, or because a
+        # client has compacted it.
+        expr: >-
+          max by (job, namespace, tenant) (kvorum_tenant_oldest_change_age_seconds) < 300
+          and max by (job, namespace, tenant) (kvorum_tenant_history_bytes / kvorum_tenant_max_history_bytes) >= 0.8
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumtenanthistoryshort
+          summary: "{{ $labels.job }}: tenant {{ $labels.tenant }} keeps only {{ $value | humanizeDuration }} of history"
+          description: >-
+            Paged lists and slow watches can fail as compacted, and Kubernetes needs five minutes. Raise the tenant's
+            `--max-history-bytes`.
+
       - alert: KvorumFsyncSlow
         expr: >-
           histogram_quantile(0.99, sum by (le, job, namespace, instance)
