@@ -117,6 +117,7 @@ upgrade_under_old_clients() {
     cmake --build "build/$2/build/release" --target demo_broker node_driver
     "build/$2/client/java/build.sh"
     tests/partitions/service_upgrade_run.py "$3" "build/$2"
+    [[ $1 != 6ca4fa0 ]] || tests/partitions/tenant_upgrade_run.py "$3" "build/$2"
 }
 
 run_upgrades() {

@@ -16,7 +16,7 @@ import subprocess
 import sys
 import tempfile
 from pathlib import Path
-from typing import Protocol
+from typing import Any, Protocol
 
 import yaml
 from containers import ROOT, SKIPPED, check_health, repeat, serve_docker_api
@@ -67,14 +67,16 @@ class Containers:
 class Networks:
     """Runs each service in its own network namespace, attached to a bridge in this process's namespace."""
 
-    def __init__(self, programs: Path, work: Path) -> None:
-        self.services = yaml.safe_load(FILE.read_text(encoding="utf-8"))["services"]
+    def __init__(self, programs: Path, work: Path, services: dict[str, Any]) -> None:
+        self.services = services
         self.addresses = {service: f"10.7.40.{number}" for number, service in enumerate(self.services, 2)}
         self.programs, self.work = programs, work
         self.running: dict[str, subprocess.Popen[bytes]] = {}
         self.ports: list[subprocess.Popen[bytes]] = []
-        (work / "hosts").write_text("".join(f"{address} {name}\n" for name, address in self.addresses.items()),
-                                    encoding="utf-8")
+        (work / "hosts").write_text("".join(
+            f"{address} {name}\n" for service, address in self.addresses.items()
+            for name in (service, *services[service].get("networks", {}).get("default", {}).get("aliases", []))),
+            encoding="utf-8")
         ip("link set lo up")
         ip(f"link add {BRIDGE} type bridge")
         ip(f"addr add 10.7.40.1/24 dev {BRIDGE}")
@@ -174,7 +176,7 @@ def main() -> None:
         if containers:
             engine = Containers(Path(work), cleanup)
         else:
-            engine = Networks(programs, Path(work))
+            engine = Networks(programs, Path(work), yaml.safe_load(FILE.read_text(encoding="utf-8"))["services"])
         try:
             try_out(engine, programs / "kvorumctl")
         finally:

@@ -8,14 +8,14 @@ from typing import Callable, Iterator, Sequence
 from fleet import Fleet, Member
 from harness import Quorum, run, say, try_run, wait_for
 from large_values import EXPIRY, Readers, check_reads_of_kvorumctl, write_values
-from old_release import OldRelease, SharedMember
+from old_release import OldPython, OldRelease, SharedMember
 
 SHARDS = 12
 LEASE_S = 20  # also the timeout of a driver's writes, and the time to live of its lock
 TRAITS = "ephemeral concurrent prepares"
 
 
-def write_until(is_over: threading.Event, node: Member, old: OldRelease) -> int:
+def write_until(is_over: threading.Event, node: Member, old: OldPython) -> int:
     """Writes increasing numbers under the node's lock, which its watch must report once each. Returns their count."""
     key, count = f"entry-{node.id}", 0
     while not is_over.wait(0.1):
@@ -31,7 +31,7 @@ def write_until(is_over: threading.Event, node: Member, old: OldRelease) -> int:
 
 
 @contextlib.contextmanager
-def entry_traffic(nodes: Sequence[Member], old: OldRelease) -> Iterator[None]:
+def entry_traffic(nodes: Sequence[Member], old: OldPython) -> Iterator[None]:
     for node in nodes:
         node.ask("lock", f"entry-{node.id}")
         node.ask("put", f"entry-{node.id}", 0)
@@ -47,7 +47,7 @@ def entry_traffic(nodes: Sequence[Member], old: OldRelease) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def lock_traffic(old: OldRelease) -> Iterator[None]:
+def lock_traffic(old: OldPython) -> Iterator[None]:
     contenders = [old.spawn(old.contender) for _ in range(2)]
     for contender in contenders:
         contender.expect("^held")

@@ -1,0 +1,73 @@
+#!/usr/bin/python3
+"""Runs the commands of the chart's Jobs against real controllers, with the files that Kubernetes would mount.
+
+Usage: chart_jobs_test.py BIN_DIR
+"""
+import os
+import shutil
+import sys
+import unittest
+from pathlib import Path
+from typing import Any, Sequence
+
+from chart_test import CHART, container, render
+from harness import Controllers, Sandbox, call_etcd, wait_for
+from kubernetes_test import skip
+
+PROGRAMS = Path(sys.argv.pop(1)).resolve()
+
+
+class ChartJobsTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.box = self.enterContext(Sandbox())
+        self.cluster = Controllers(self.box, PROGRAMS)
+        self.cluster.listeners["etcd"] = {}
+
+    def run_jobs(self, tenant: dict[str, Any], secret: dict[str, str], options: Sequence[str] = ()) -> None:
+        """Starts all Jobs before any controller that is not running yet, and waits for their success."""
+        values = {"initialize": True, "etcd": {"enabled": True, "tenants": {"shop": tenant}}}
+        jobs = []
+        for job in (each for each in render(values, CHART, "prod", *options) if each["kind"] == "Job"):
+            pod = job["spec"]["template"]
+            for source in (source for volume in pod["spec"]["volumes"] for source in volume["projected"]["sources"]):
+                self.assertEqual(source["secret"]["name"], "prod-etcd")
+                for item in source["secret"]["items"]:
+                    (self.box.folder / item["path"]).write_text(secret[item["key"]])
+            variables = {each["name"]: each["value"] for each in container(pod)["env"]}
+            endpoints = variables["KVORUM_ENDPOINTS"].replace("prod:7400", self.cluster.addresses[2])
+            for node, address in self.cluster.addresses.items():
+                endpoints = endpoints.replace(f"prod-{node - 1}:7400", address)
+            jobs.append(self.box.spawn(
+                *(word.replace("/etc/kvorum-passwords", str(self.box.folder)) for word in container(pod)["args"]),
+                env={**variables, "KVORUM_ENDPOINTS": endpoints, "PATH": f"{PROGRAMS}:{os.environ['PATH']}"}))
+        for node in self.cluster.addresses.keys() - self.cluster.nodes.keys():
+            self.cluster.start(node)
+        for job in jobs:
+            self.assertEqual(job.wait(), 0, job)
+            for password in secret.values():
+                self.assertNotIn(password, "".join(job.lines))
+
+    def can_log_in(self, name: str, password: str) -> bool:
+        return "token" in call_etcd(self.cluster.listeners["etcd"][1], "auth/authenticate", name=name, password=password)
+
+    def test_an_installation_and_an_upgrade_apply_the_tenants(self) -> None:
+        user = {"name": "shop", "passwordSecret": {"name": "{{ .Release.Name }}-etcd"}}
+        self.run_jobs({"users": [user]}, {"password": "first sesame"})
+        wait_for(lambda: self.can_log_in("shop", "first sesame"), "the first password works")
+        created = self.cluster.ctl("tenant", "describe", "shop")
+
+        auditor = {"name": "an auditor", "readOnly": True, "passwordSecret": user["passwordSecret"] | {"key": "other"}}
+        self.run_jobs({"maxBytes": "1Gi", "maxLeases": 7, "users": [user, auditor]},
+                      {"password": "second sesame", "other": "third sesame"}, ["--is-upgrade"])
+        wait_for(lambda: self.can_log_in("an auditor", "third sesame"), "the new user can log in")
+        self.assertEqual([self.can_log_in("shop", each) for each in ("first sesame", "second sesame")], [False, True])
+        changed = self.cluster.ctl("tenant", "describe", "shop")
+        self.assertEqual(changed["id"], created["id"])
+        self.assertEqual([int(limit) for limit in changed["limits"].values()], [1 << 30, 1 << 30, 7])
+        self.assertEqual([binding["read_only"] for binding in changed["bindings"]], [True, False])
+
+
+if __name__ == "__main__":
+    if not shutil.which("helm"):
+        skip("helm is not installed")
+    unittest.main()
