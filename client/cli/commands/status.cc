@@ -12,7 +12,6 @@
 #include "client/cli/commands/quorum_report.h"
 #include "client/cli/generations.h"
 #include "client/cli/json.h"
-#include "client/cli/tenant/calls.h"
 #include "client/cli/tenant/text.h"
 #include "client/common/health/health.h"
 #include "client/common/text/value_parser.h"
@@ -92,7 +91,9 @@ std::string GenerationProblem(const QuorumReport& report, const v1::ResponseHead
 v1::ListTenantsResponse TenantsOfLeader(const CommandContext& context, const QuorumReport& report) {
   for (const ControllerReply& word : report.controllers()) {
     if (word.answer.has_value() && &*word.answer == report.leader()) {
-      const Result<v1::ListTenantsResponse> answer = ListTenantsAt(context, word.endpoint);
+      v1::ListTenantsRequest request;
+      request.mutable_options()->set_consistency(v1::CONSISTENCY_LOCAL);
+      const auto answer = context.client->ListTenants(request, {.endpoint = word.endpoint});
       return answer.ok() ? *answer : v1::ListTenantsResponse();
     }
   }

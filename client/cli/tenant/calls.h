@@ -1,29 +1,34 @@
 #pragma once
 
-#include <chrono>
 #include <string>
 
 #include "client/cli/cli.h"
-#include "kvorum/v1/tenant.pb.h"
 
-// The calls of TenantService. They are not in ControllerClient, because only operators need them.
 namespace kvorum::client::cli {
 
-// Each of these sends the context's write options and a request id, and retries until --timeout.
-Result<v1::CreateTenantResponse> SendTenantWrite(const CommandContext& context,
-                                                 v1::CreateTenantRequest request);
-Result<v1::AlterTenantResponse> SendTenantWrite(const CommandContext& context,
-                                                v1::AlterTenantRequest request);
-Result<v1::DeleteTenantResponse> SendTenantWrite(const CommandContext& context,
-                                                 v1::DeleteTenantRequest request);
-Result<v1::ImportTenantResponse> SendTenantWrite(const CommandContext& context,
-                                                 v1::ImportTenantRequest request);
+// Returns `request` with the context's write options. It never waits for brokers, because they do
+// not receive tenants.
+template <typename Request>
+Request WithTenantOptions(const CommandContext& context, Request request) {
+  *request.mutable_options() = context.MakeWriteOptions();
+  request.mutable_options()->clear_wait();
+  request.mutable_options()->clear_wait_timeout();
+  return request;
+}
 
-Result<v1::ListTenantsResponse> ListTenants(const CommandContext& context);
 // Fails with NOT_FOUND if there is no such tenant.
-Result<v1::TenantInfo> FindTenant(const CommandContext& context, const std::string& name);
-// Reads the state of the controller at `endpoint` in one attempt, without a read barrier.
-Result<v1::ListTenantsResponse> ListTenantsAt(const CommandContext& context,
-                                              const std::string& endpoint);
+inline Result<v1::TenantInfo> FindTenant(const CommandContext& context, const std::string& name) {
+  v1::ListTenantsRequest request;
+  request.set_name(name);
+  const Result<v1::ListTenantsResponse> answer = context.client->ListTenants(request);
+  if (!answer.ok()) {
+    return answer.error();
+  }
+  // An empty name lists all tenants.
+  if (answer->tenants().empty() || answer->tenants(0).name() != name) {
+    return LocalError(grpc::StatusCode::NOT_FOUND, Format("there is no tenant '{}'", name));
+  }
+  return answer->tenants(0);
+}
 
 }  // namespace kvorum::client::cli

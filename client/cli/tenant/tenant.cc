@@ -3,7 +3,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <utility>
 
 #include "client/cli/input.h"
 #include "client/cli/tenant/calls.h"
@@ -59,11 +58,20 @@ const v1::TenantInfo::Binding* FindTenantBinding(const v1::TenantInfo& tenant,
   return nullptr;
 }
 
+// DUPLICATE_RESOURCE has Kafka's status code, which would not give the exit code of a conflict.
+template <typename Response>
+ExitCode FinishTenantWrite(const CommandContext& context, const Result<Response>& answer,
+                           const std::string& done) {
+  const ExitCode code = FinishWrite(context, answer, done);
+  return !answer.ok() && answer.error().reason == v1::DUPLICATE_RESOURCE ? ExitCode::kConflict
+                                                                         : code;
+}
+
 // Prints the result of a creation or a change of limits, with the resources that they require.
 template <typename Response>
 ExitCode FinishWithTenantCost(const CommandContext& context, const Result<Response>& answer,
                               const std::string& done) {
-  const ExitCode code = FinishWrite(context, answer, done);
+  const ExitCode code = FinishTenantWrite(context, answer, done);
   if (answer.ok() && !context.json()) {
     context.out << TenantCostText(answer->tenant().limits()) << "\n";
   }
@@ -81,9 +89,9 @@ ExitCode RunTenantCreate(const CommandContext& context, const TenantArgs& args) 
     }
     *request.add_bindings() = *binding.value;
   }
-  const auto answer = SendTenantWrite(context, std::move(request));
-  // The code is the same if the principal belongs to another tenant.
-  if (!answer.ok() && answer.error().code == grpc::StatusCode::ALREADY_EXISTS && args.may_be_done &&
+  const auto answer = context.client->CreateTenant(WithTenantOptions(context, request));
+  // The reason is the same if the principal belongs to another tenant.
+  if (args.may_be_done && !answer.ok() && answer.error().reason == v1::DUPLICATE_RESOURCE &&
       FindTenant(context, args.name).ok()) {
     return context.LeaveUnchanged(fmt::format("tenant {} exists", args.name));
   }
@@ -106,7 +114,7 @@ ExitCode RunTenantAlter(const CommandContext& context, const TenantArgs& args) {
   request.set_name(args.name);
   *request.mutable_limits() = args.limits;
   return FinishWithTenantCost(
-      context, SendTenantWrite(context, std::move(request)),
+      context, context.client->AlterTenant(WithTenantOptions(context, request)),
       Format("{} the limits of tenant {}", context.dry_run ? "would set" : "set", args.name));
 }
 
@@ -118,8 +126,8 @@ ExitCode RunTenantBind(const CommandContext& context, const TenantArgs& args) {
   v1::AlterTenantRequest request;
   request.set_name(args.name);
   *request.add_bind() = *binding.value;
-  return FinishWrite(
-      context, SendTenantWrite(context, std::move(request)),
+  return FinishTenantWrite(
+      context, context.client->AlterTenant(WithTenantOptions(context, request)),
       Format("{} {} to tenant {}, {}, {} a password", context.dry_run ? "would bind" : "bound",
              args.principal, args.name, args.is_read_only ? "read-only" : "for reads and writes",
              args.password_file.empty() ? "without" : "with"));
@@ -139,16 +147,17 @@ ExitCode RunTenantUnbind(const CommandContext& context, const TenantArgs& args) 
   v1::AlterTenantRequest request;
   request.set_name(args.name);
   request.add_unbind(args.principal);
-  return FinishWrite(context, SendTenantWrite(context, std::move(request)),
-                     Format("{} {} from tenant {}", context.dry_run ? "would unbind" : "unbound",
-                            args.principal, args.name));
+  return FinishTenantWrite(
+      context, context.client->AlterTenant(WithTenantOptions(context, request)),
+      Format("{} {} from tenant {}", context.dry_run ? "would unbind" : "unbound", args.principal,
+             args.name));
 }
 
 ExitCode RunTenantDelete(const CommandContext& context, const TenantArgs& args) {
   const Result<v1::TenantInfo> tenant = FindTenant(context, args.name);
   if (tenant.ok() && tenant->key_count() > 0 && !context.dry_run &&
-      !context.Confirm(fmt::format("this permanently deletes tenant {} and its {} keys", args.name,
-                                   tenant->key_count()),
+      !context.Confirm(fmt::format("this permanently deletes tenant {} and its {}", args.name,
+                                   TenantCountText(tenant->key_count(), "key")),
                        args.is_sure)) {
     return ExitCode::kFailed;
   }
@@ -158,17 +167,17 @@ ExitCode RunTenantDelete(const CommandContext& context, const TenantArgs& args) 
   }
   v1::DeleteTenantRequest request;
   request.set_name(args.name);
-  const auto answer = SendTenantWrite(context, std::move(request));
+  const auto answer = context.client->DeleteTenant(WithTenantOptions(context, request));
   if (!answer.ok() && answer.error().code == grpc::StatusCode::NOT_FOUND && args.may_be_done) {
     return context.LeaveUnchanged(fmt::format("tenant {} does not exist", args.name));
   }
-  return FinishWrite(
+  return FinishTenantWrite(
       context, answer,
       Format("{} tenant {}", context.dry_run ? "would delete" : "deleted", args.name));
 }
 
 ExitCode RunTenantList(const CommandContext& context, const TenantArgs&) {
-  const Result<v1::ListTenantsResponse> answer = ListTenants(context);
+  const Result<v1::ListTenantsResponse> answer = context.client->ListTenants({});
   if (!answer.ok()) {
     return context.Fail(answer.error());
   }

@@ -71,8 +71,8 @@ class TenantImporter {
     }
     PrintNotes();
     if (args_.replaces && tenant->key_count() > 0 && !context_.dry_run &&
-        !context_.Confirm(fmt::format("this permanently deletes the {} keys of tenant {}",
-                                      tenant->key_count(), args_.name),
+        !context_.Confirm(fmt::format("this permanently deletes {} of tenant {}",
+                                      TenantCountText(tenant->key_count(), "key"), args_.name),
                           args_.is_sure)) {
       return ExitCode::kFailed;
     }
@@ -101,8 +101,9 @@ class TenantImporter {
   std::string FindObstacle(const v1::TenantInfo& tenant) const {
     if (!args_.replaces && tenant.state() == v1::TENANT_STATE_SERVING &&
         tenant.key_count() + tenant.lease_count() > 0) {
-      return fmt::format("tenant {} has {} keys and {} leases. Add --replace to delete them",
-                         args_.name, tenant.key_count(), tenant.lease_count());
+      return fmt::format("tenant {} has {} and {}. Add --replace to delete them", args_.name,
+                         TenantCountText(tenant.key_count(), "key"),
+                         TenantCountText(tenant.lease_count(), "lease"));
     }
     if (total_bytes_ > tenant.limits().max_bytes()) {
       return fmt::format(
@@ -138,9 +139,8 @@ class TenantImporter {
                       "that member was up to date and shut down gracefully\n";
     }
     if (orphan_count_ > 0) {
-      context_.err << Format(
-          "note: {} keys name a lease that no longer exists. They are imported without a lease\n",
-          orphan_count_);
+      context_.err << Format("note: the import detaches {} from leases that no longer exist\n",
+                             TenantCountText(orphan_count_, "key"));
     }
     if (!snapshot_.users.empty()) {
       context_.err << Format(
@@ -154,7 +154,8 @@ class TenantImporter {
   bool Send() {
     request_.set_name(args_.name);
     request_.set_import_id(import_id_);
-    const auto answer = SendTenantWrite(context_, std::exchange(request_, {}));
+    const auto answer =
+        context_.client->ImportTenant(WithTenantOptions(context_, std::exchange(request_, {})));
     if (answer.ok()) {
       revision_ = answer->revision();
     } else {
@@ -252,10 +253,10 @@ class TenantImporter {
            {"users", snapshot_.users}});
       return;
     }
-    context_.out << Format("{} {} keys ({}) and {} leases of revision {} into tenant {}\n",
-                           context_.dry_run ? "would import" : "imported", key_count(),
-                           TenantSizeText(total_bytes_), lease_count(), snapshot_.revision,
-                           args_.name);
+    context_.out << Format("{} {} ({}) and {} of revision {} into tenant {}\n",
+                           context_.dry_run ? "would import" : "imported",
+                           TenantCountText(key_count(), "key"), TenantSizeText(total_bytes_),
+                           TenantCountText(lease_count(), "lease"), snapshot_.revision, args_.name);
     if (!context_.dry_run) {
       context_.out << Format("The tenant continues at revision {}.\n", revision_);
     }

@@ -46,12 +46,18 @@ std::string TenantSizeText(int64_t bytes) {
   return fmt::format("{:.{}f} {}", amount, unit == 0 ? 0 : 1, kUnits[unit]);
 }
 
+std::string TenantCountText(int64_t count, std::string_view noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
+
 std::string TenantCostText(const v1::TenantLimits& limits) {
   // The chart's memory request uses the same factors.
   const int64_t memory = limits.max_bytes() / 2 * 5 + limits.max_history_bytes() / 4 * 5;
   return fmt::format(
-      "At its limits, this tenant needs about {} of memory and {} of disk on each controller.",
-      TenantSizeText(memory),
+      "The limits are {} of keys, {} of history and {}.\n"
+      "At these limits, each controller needs about {} of memory and {} of disk for the tenant.",
+      TenantSizeText(limits.max_bytes()), TenantSizeText(limits.max_history_bytes()),
+      TenantCountText(limits.max_leases(), "lease"), TenantSizeText(memory),
       TenantSizeText(8 * (limits.max_bytes() + limits.max_history_bytes())));
 }
 

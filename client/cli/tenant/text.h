@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <ostream>
 #include <string>
+#include <string_view>
 
 #include "kvorum/v1/tenant.pb.h"
 
@@ -11,7 +12,10 @@ namespace kvorum::client::cli {
 // Returns a size such as "512 B" or "1.5 GiB".
 std::string TenantSizeText(int64_t bytes);
 
-// Returns the memory and the disk that each controller needs for a full tenant.
+// Returns a text such as "1 key" or "2 keys".
+std::string TenantCountText(int64_t count, std::string_view noun);
+
+// Returns the limits, and the memory and the disk that each controller needs for a full tenant.
 std::string TenantCostText(const v1::TenantLimits& limits);
 
 void PrintTenantTable(std::ostream& out, const v1::ListTenantsResponse& list);
