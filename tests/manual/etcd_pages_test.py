@@ -1,0 +1,108 @@
+#!/usr/bin/python3
+"""Runs the examples of the etcd guide, and moves a program's keys from etcd into a tenant and back by the runbooks.
+
+Usage: etcd_pages_test.py BIN_DIR
+"""
+import json
+import os
+import re
+import sys
+from pathlib import Path
+
+from harness import FREE_PORTS, TOP, Quorum, Sandbox, run, try_run, wait_for
+from terminal import Terminal
+
+BIN = Path(sys.argv[1]).resolve()
+TOOLS = BIN / "etcd-tools"
+PATH = f"{BIN}:{TOOLS}:{os.environ['PATH']}"
+GUIDE = (TOP / "docs/etcd/guide.md").read_text(encoding="utf-8")
+RUNBOOKS = (TOP / "docs/etcd/migration.md").read_text(encoding="utf-8")
+
+
+def blocks_of(page: str) -> list[tuple[str, str]]:
+    """Returns the commands of each `sh` block, with the output that the page shows for them."""
+    return re.findall(r"```sh\n(.*?)```(?:\n\n```text\n(.*?)```)?", page, re.DOTALL)
+
+
+def start_dev_cluster(box: Sandbox) -> tuple[Terminal, str]:
+    """Runs the guide's first command on free ports. Returns a second terminal, and the address for etcd's clients."""
+    [command] = re.findall(r"```bash\n(kvorumd dev.*)\n```", GUIDE)
+    address = box.free_address()
+    dev = box.spawn(*command.split(), *FREE_PORTS, f"--etcd-listener={address}", env={**os.environ, "PATH": PATH})
+    endpoints = dev.expect(r"^kvorumd ready.*clients=(\S+)")
+    dev.expect("etcdctl --endpoints")
+    return Terminal(box, box.folder, PATH=PATH, KVORUM_ENDPOINTS=endpoints), address
+
+
+def follow_guide() -> None:
+    with Sandbox() as box:
+        terminal, address = start_dev_cluster(box)
+        terminal.paste(f"export ETCDCTL_ENDPOINTS={address}")
+        blocks = [block for block in blocks_of(GUIDE.replace("127.0.0.1:2379", address)) if "https:" not in block[0]]
+        assert len(blocks) > 3
+        for block in blocks:
+            terminal.paste(*block)
+
+
+def follow_guide_with_tls() -> None:
+    [(commands, _)] = [block for block in blocks_of(GUIDE) if "https:" in block[0]]
+    quorum = Quorum(BIN, size=1, secure=True)
+    address = quorum.free_address()
+    quorum.flags, quorum.certificate_flags = [f"--etcd-listener={address}"], ["--users", "apiserver"]
+    with quorum:
+        terminal = Terminal(quorum, quorum.certificates, PATH=PATH, KVORUM_ENDPOINTS=quorum.endpoints,
+                            KVORUM_TLS_DIRECTORY="admin")
+        terminal.paste(commands.replace("host-a:2379", address), "OK")
+        terminal.paste("kvorumctl tenant describe kubernetes", "keys: 1 ")
+
+
+def etcdctl(address: str, *words: str) -> str:
+    return run(TOOLS / "etcdctl", "--endpoints", address, *words)
+
+
+def read_keys(address: str, *flags: str) -> list[dict[str, object]]:
+    return json.loads(etcdctl(address, *flags, "get", "--prefix", "", "-w", "json"))["kvs"]
+
+
+def start_etcd(box: Sandbox, data_dir: str, peer: str) -> str:
+    address = box.free_address()
+    etcd = box.spawn(TOOLS / "etcd", "--name=one", f"--data-dir={box.folder / data_dir}",
+                     f"--initial-cluster=one={peer}", f"--listen-peer-urls={peer}",
+                     f"--initial-advertise-peer-urls={peer}",
+                     f"--listen-client-urls=http://{address}", f"--advertise-client-urls=http://{address}")
+    wait_for(lambda: try_run(TOOLS / "etcdctl", "--endpoints", address, "endpoint", "health").returncode == 0, etcd)
+    return address
+
+
+def follow_runbooks() -> None:
+    check, move_in, save, restore = blocks_of(RUNBOOKS)
+    with Sandbox() as box:
+        terminal, kvorum = start_dev_cluster(box)
+        terminal.paste("kvorumctl tenant delete dev")
+        source = start_etcd(box, "source", f"http://{box.free_address()}")
+        peer = f"http://{box.free_address()}"
+        terminal.paste(f"echo secret >app.password; ETCD={source} KVORUM={kvorum}"
+                       f" NAME=one PEER={peer} MEMBERS=one={peer} DATA_DIR=restored")
+        etcdctl(source, "put", "color", "red")
+        terminal.paste(*check)
+        etcdctl(source, "put", "color", "green")
+        etcdctl(source, "put", "owner", "me", "--lease", etcdctl(source, "lease", "grant", "3600").split()[1])
+        terminal.paste(*move_in)
+        assert read_keys(kvorum, "--user=app:secret") == read_keys(source)
+
+        etcdctl(kvorum, "--user=app:secret", "put", "color", "blue")
+        moved = read_keys(kvorum, "--user=app:secret")
+        terminal.paste(*save)
+        assert try_run(TOOLS / "etcdctl", "--endpoints", kvorum, "--user=app:secret", "put", "a", "b").returncode != 0
+        terminal.paste(*restore)
+        assert read_keys(start_etcd(box, "restored", peer)) == moved
+        terminal.paste(re.findall("`(kvorumctl tenant delete.*?)`", RUNBOOKS)[0])
+
+
+if __name__ == "__main__":
+    if not (TOOLS / "etcdutl").exists():
+        print("skipped: tests/etcd/build.sh has not built etcd")
+        sys.exit(77)
+    follow_guide()
+    follow_guide_with_tls()
+    follow_runbooks()
