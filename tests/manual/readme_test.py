@@ -17,6 +17,7 @@ from terminal import Terminal, copy_clients
 
 README = (TOP / "README.md").read_text(encoding="utf-8")
 MANUAL = "".join(page.read_text(encoding="utf-8") for page in (TOP / "docs").rglob("*.md"))
+ETCD_PORT = 7430  # and the next two, because a real etcd may use the default port
 PATH = ":".join(folder for folder in os.get_exec_path() if not shutil.which("kvorumctl", path=folder))
 
 
@@ -26,7 +27,7 @@ def start_quickstart(box: Sandbox, command: str) -> None:
     terminal = Terminal(box, TOP, PATH=PATH, **settings)
     box.callback(terminal.shell.wait)
     box.callback(terminal.signal_all, signal.SIGTERM)
-    terminal.start(f"exec {command}")
+    terminal.start(f"exec {command.split('#')[0]} --etcd-port {ETCD_PORT}")
     terminal.shell.expect("In another terminal", timeout=3600)
     browser = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     assert b"<title>" in browser.open(re.findall(r"<(http://127\.0\.0\.1.*?)>", README)[0], timeout=60).read()
@@ -55,7 +56,7 @@ def main() -> None:
         clone = copy_clients(box)
         (clone / "build").mkdir()
         (clone / "build/quick").symlink_to(TOP / "build/quick")
-        terminal = Terminal(box, clone, PATH=PATH)
+        terminal = Terminal(box, clone, PATH=PATH, ETCDCTL_ENDPOINTS=f"127.0.0.1:{ETCD_PORT}")
         for language, text in blocks:
             if language == "bash":
                 assert all(line in MANUAL for line in text.splitlines()), f"the manual lacks a line of:\n{text}"
@@ -64,7 +65,7 @@ def main() -> None:
             elif language == "python":
                 (clone / re.findall(r"Save this as `(.*?)`", README)[0]).write_text(text)
             else:
-                terminal.paste(text)
+                terminal.paste(text, " ".join(re.findall(r"# prints (.*)", text)))
         terminal.paste("kvorumctl entry get config/color", "green")
         wait_for_owners(terminal, 2)
         wait_for(lambda: len(set(terminal.shell.find(r"serving (\d+)"))) == 12, terminal.shell, timeout=60)
