@@ -10,7 +10,8 @@
 #include "client/common/etcd_snapshot/format.h"
 
 namespace kvorum::etcd_snapshot {
-namespace {
+// Not anonymous, because Writer::Impl has members of these types.
+inline namespace writer_parts {
 
 constexpr uint64_t kPageBytes = 4096;
 // A leaf spans several pages, because one page each would waste half the file for values of 2 KiB.
@@ -267,7 +268,7 @@ class TreeWriter {
   bool is_prepared_ = false;
 };
 
-}  // namespace
+}  // namespace writer_parts
 
 class Writer::Impl {
  public:
