@@ -48,7 +48,8 @@ class ChartJobsTest(unittest.TestCase):
                 self.assertNotIn(password, "".join(job.lines))
 
     def can_log_in(self, name: str, password: str) -> bool:
-        return "token" in call_etcd(self.cluster.listeners["etcd"][1], "auth/authenticate", name=name, password=password)
+        address = self.cluster.listeners["etcd"][1]
+        return "token" in call_etcd(address, "auth/authenticate", name=name, password=password)
 
     def test_an_installation_and_an_upgrade_apply_the_tenants(self) -> None:
         user = {"name": "shop", "passwordSecret": {"name": "{{ .Release.Name }}-etcd"}}
