@@ -229,9 +229,9 @@ bool AddChange(std::string_view revision, std::string_view message, Snapshot& sn
                 .version = is_deletion ? 0 : fields->integers[kVersionField],
                 .lease = fields->integers[kLeaseField]};
   snapshot.keys.push_back(key);
-  return is_deletion ||
-         (!key.key.empty() && key.version > 0 && key.create_revision > 0 &&
-          key.create_revision <= key.mod_revision && key.mod_revision == BigEndianPrefix(revision));
+  return is_deletion || (!key.key.empty() && key.version > 0 && key.version <= key.mod_revision &&
+                         key.create_revision > 0 && key.create_revision <= key.mod_revision &&
+                         key.mod_revision == BigEndianPrefix(revision));
 }
 
 bool AddLease(std::string_view id, std::string_view message, Snapshot& snapshot) {

@@ -68,7 +68,7 @@ TEST(EtcdSnapshotTest, KeepsEveryFieldInATreeOfThreeLevels) {
   for (const std::string& name : names) {
     const auto i = static_cast<int64_t>(keys.size());
     const std::string_view bytes(value.data(), i == 7 ? value.size() : keys.size() % 2000);
-    keys.push_back({name, bytes, 2, 2 + i * 7 % 100, 1 + i, i});
+    keys.push_back({name, bytes, 2, 2 + i * 7 % 100, 1 + i % 2, i});
     leases.push_back({i + 1, 60});
   }
   leases.push_back({-5, 2});
@@ -119,6 +119,12 @@ TEST(EtcdSnapshotTest, RefusesAChangedValue) {
   std::string file = WriteSnapshot(2, {{"a", "precious", 2, 2, 1, 0}});
   file[file.find("precious")] = 'P';
   EXPECT_THAT(ReadError(file), HasSubstr("SHA-256 does not match"));
+}
+
+TEST(EtcdSnapshotTest, RefusesImpossibleRevisions) {
+  for (const Key& key : {Key{"a", "", 3, 2, 1}, Key{"a", "", 0, 2, 1}, Key{"a", "", 2, 2, 3}}) {
+    EXPECT_THAT(ReadError(WriteSnapshot(5, {key})), HasSubstr("the bucket 'key' is invalid"));
+  }
 }
 
 TEST(EtcdSnapshotTest, RefusesForeignFiles) {
