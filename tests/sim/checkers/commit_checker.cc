@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "server/base/check.h"
+#include "server/metadata/record_visit.h"
 #include "server/raft/raft_state.h"
 #include "tests/sim/checkers/checks.h"
 #include "tests/sim/sim_process.h"
@@ -163,9 +164,14 @@ void CommitChecker::OnCommitFed(const SimProcess& process, const publish::Commit
       committed != nullptr,
       "invariant 20 ApplyInOrderOnce: {} publishes from {}, where no committed batch begins",
       process.id(), update.from);
+  // No stream carries the records of tenants, so their batches are published without a payload.
+  const bool is_hidden = committed->batch.is_control ||
+                         std::ranges::any_of(committed->records, [](const auto& record) {
+                           return TraitsOf(record.record_case()).since == kTenantsLevel;
+                         });
   KVORUM_CHECK(
       committed->batch.end_offset() == update.to && committed->batch.epoch == update.epoch &&
-          committed->batch.is_control == (update.payload == nullptr) &&
+          is_hidden == (update.payload == nullptr) &&
           (update.payload == nullptr || *update.payload == *committed->batch.payload),
       "invariant 20 ApplyInOrderOnce: {} publishes other content at {}", process.id(), update.from);
 }

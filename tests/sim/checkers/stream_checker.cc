@@ -59,7 +59,9 @@ void StreamChecker::CheckState() {
   const std::shared_ptr<const MetadataImage> truth = TruthAt(position()->offset());
   // Subscribers do not see the replies that controllers keep.
   KVORUM_CHECK(image_->StateHash() == truth->StateHash() - truth->requests().state_hash -
-                                          truth->sessions().state_hash - truth->claims().state_hash - truth->store().state_hash,
+                                          truth->sessions().state_hash -
+                                          truth->claims().state_hash - truth->store().state_hash -
+                                          truth->tenants().state_hash,
                "invariant 21 StateHashAgree: {} differs from the committed state at {}", who(),
                end_offset());
 }
