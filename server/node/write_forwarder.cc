@@ -16,12 +16,16 @@ constexpr int kMaxForwardedWrites = 1'000;              // of one batch
 constexpr size_t kMaxTenantBytesInFlight = size_t{8} << 20;
 constexpr Duration kForwardingPause = std::chrono::milliseconds(10);
 
+uint64_t ProcessNumberOf(uint64_t random, const v1::EtcdMemberRecord& member) {
+  KVORUM_MUTANT(ProcessNumberReused, return static_cast<uint64_t>(member.node_id()));
+  return random;
+}
+
 }  // namespace
 
 WriteForwarder::WriteForwarder(Ports ports, uint64_t process, v1::EtcdMemberRecord member)
     : ports_(std::move(ports)),
-      process_(KVORUM_IS_MUTANT(ProcessNumberReused) ? static_cast<uint64_t>(member.node_id())
-                                                     : process),
+      process_(ProcessNumberOf(process, member)),
       member_(std::move(member)) {
   ports_.applier.CollectOutcomesOf(process_);
 }
@@ -64,16 +68,17 @@ void WriteForwarder::SettleTagged() {
 
 void WriteForwarder::SettleBatch(Now now, Batch& batch) {
   const Provenance& applied = ports_.applier.image()->provenance();
-  if (batch.response.has_value() && (applied.end_offset >= Offset(batch.response->end_offset()) ||
-                                     KVORUM_IS_MUTANT(ResentBeforeApplied))) {
+  Offset applied_end = applied.end_offset;
+  Epoch applied_epoch = applied.last_epoch;
+  KVORUM_MUTANT(ResentBeforeApplied, applied_end = applied_end + 1'000);
+  KVORUM_MUTANT(ResentAtElection, applied_epoch = ports_.core.epoch());
+  if (batch.response.has_value() && applied_end >= Offset(batch.response->end_offset())) {
     for (v1::TenantWriteResult& result : *batch.response->mutable_results()) {
       const int index = result.outcome().index();
       Settle(batch, index, std::move(result));
     }
     Requeue(batch);
-  } else if (applied.last_epoch > Epoch(batch.request->epoch()) ||
-             (KVORUM_IS_MUTANT(ResentAtElection) &&
-              ports_.core.epoch() > Epoch(batch.request->epoch()))) {
+  } else if (applied_epoch > Epoch(batch.request->epoch())) {
     Requeue(batch);
   } else if (batch.first_deadline <= now.now) {
     batch.first_deadline = kNever;
@@ -276,7 +281,8 @@ void WriteForwarder::Send(Now now, Batch& batch) {
 
 void WriteForwarder::OnResponse(Now now, int64_t number,
                                 absl::StatusOr<v1::ForwardWritesResponse> response) {
-  const auto batch = batches_.find(number);
+  auto batch = batches_.find(number);
+  KVORUM_MUTANT(OldReplyCounts, batch = batches_.lower_bound(number));
   if (batch == batches_.end()) {
     return;
   }

@@ -3,11 +3,12 @@ file(GLOB SIM_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc
      ${CMAKE_CURRENT_SOURCE_DIR}/checkers/*.cc)
 file(GLOB SIM_KAFKA_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/kafka/*.cc)
 file(GLOB SIM_SERVICE_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/services/*.cc)
+file(GLOB SIM_TENANT_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/tenants/*.cc)
 # The model nodes run the client's state machines, which do not need the rest of that library.
 list(APPEND SIM_SERVICE_SOURCES ${PROJECT_SOURCE_DIR}/client/cpp/src/lease_state.cc
      ${PROJECT_SOURCE_DIR}/client/cpp/src/partition_table.cc)
-kvorum_binary(kvorum_sim SOURCES ${SIM_SOURCES} ${SIM_KAFKA_SOURCES} ${SIM_SERVICE_SOURCES}
-              DEPS kvorum_identity kvorum_kafka_front kvorum_node kvorum_storage_memory CLI11::CLI11)
+kvorum_binary(kvorum_sim SOURCES ${SIM_SOURCES} ${SIM_KAFKA_SOURCES} ${SIM_SERVICE_SOURCES} ${SIM_TENANT_SOURCES}
+              DEPS kvorum_etcd_front kvorum_identity kvorum_kafka_front kvorum_node kvorum_storage_memory CLI11::CLI11)
 target_include_directories(kvorum_sim PRIVATE ${PROJECT_SOURCE_DIR}/client/cpp/include)
 kvorum_optimize(kvorum_sim)
 add_dependencies(tested kvorum_sim)
@@ -59,6 +60,7 @@ kvorum_sim_series(seeds 1500 1 --require-marks)
 kvorum_sim_series(short_runs 1000 1000000 --seconds 8)
 kvorum_sim_series(long_runs 100 2000000 --seconds 180)
 kvorum_sim_series(services 900 1 --services)
+kvorum_sim_series(tenants 600 1 --tenants --require-marks)
 set(exhaustive $<TARGET_FILE:kvorum_sim> --exhaustive --nodes 3 --ops 1 --crashes 1 --timeouts 1
                --depth 40)
 kvorum_background_test(sim_exhaustive sim ${exhaustive} --max-states 9000)

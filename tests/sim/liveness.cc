@@ -7,6 +7,7 @@
 #include "tests/sim/checkers/checks.h"
 #include "tests/sim/sim_network.h"
 #include "tests/sim/sim_process.h"
+#include "tests/sim/tenants/tenant_workload.h"
 
 namespace kvorum::sim {
 namespace {
@@ -174,6 +175,9 @@ void Liveness::Run() {
     missing = Missing();
   }
   KVORUM_CHECK(missing.empty(), "liveness: {}", missing);
+  if (world_.tenants != nullptr) {
+    RunUntil([this] { return MissingInTenants(); }, kProgressLimit);
+  }
   CheckQuorumChanges();
   if (!options.workload.large_commands) {
     CheckSnapshotsProgress();
@@ -293,6 +297,16 @@ std::string Liveness::Missing() {
     return missing;
   }
   return MissingInSubscribers();
+}
+
+std::string Liveness::MissingInTenants() const {
+  std::vector<SimProcess*> members;
+  for (const auto& [id, machine] : world_.controllers) {
+    if (!others_.contains(id) && machine->is_up()) {
+      members.push_back(machine->process());
+    }
+  }
+  return world_.tenants->Missing(members);
 }
 
 std::string Liveness::MissingInQuorum() const {

@@ -72,6 +72,7 @@ class Liveness {
   std::string MissingInBrokers() const;
   std::string MissingInSubscribers() const;
   std::string MissingInQuorum() const;
+  std::string MissingInTenants() const;
   SimProcess* Leader() const;
   std::optional<Epoch> LeaderEpoch() const;
 

@@ -52,10 +52,10 @@ def run(command, mutant):
         sys.exit(f"{mutant}: no result after {RUN_SECONDS} s")
 
 
-def simulate(binary, name, options):
+def simulate(binary, name, flags, options):
     mode = ["--kafka"] if name.startswith("Kafka") else ["--services"] if name.startswith("Service") else []
     code, output = run([binary, "--seeds", str(options.seeds), "--base", str(options.base),
-                        "--jobs", str(options.jobs), *mode], name)
+                        "--jobs", str(options.jobs), *mode, *flags], name)
     if code == 0:
         return None
     passed = re.search(r": (\d+) passed", output)
@@ -83,10 +83,10 @@ def main():
     missed = 0
     for name, seen, broken, test in read_rows(options.names):
         started = time.monotonic()
-        if test:
+        if test and not test.startswith("--"):
             caught = test_directly(options.bin, name, test)
         else:
-            caught = simulate(options.bin / "kvorum_sim", name, options)
+            caught = simulate(options.bin / "kvorum_sim", name, test.split(), options)
         missed += caught is None
         by, runs = caught or ("MISSED", options.seeds)
         print(f"| {name} | {seen} | {broken} | {by} | {runs} | "

@@ -28,6 +28,8 @@ struct NetworkFaults {
   uint32_t damage_permille = 0;    // a fetched batch arrives with a changed byte
   // Of what reaches a link that is cut: kept by it, and delivered long after it was mended.
   uint32_t stale_permille = 0;
+  // Of forwarded writes, read barriers and their responses: delivered up to seconds late.
+  uint32_t hold_permille = 0;
 };
 
 struct DiskFaults {
@@ -80,6 +82,12 @@ struct SimOptions {
   // Kafka is enabled, and the brokers are models of Kafka's. Their ids differ from all
   // controllers'.
   bool kafka = false;
+  // Each controller has the etcd listener. Only such runs have later generations.
+  bool tenants = false;
+  uint64_t generation = 1;
+  Duration wall_clock_lead{};  // added to all wall clocks
+  int64_t etcd_slice = 1'000;
+  int32_t tenant_slice = 10'000;
   int64_t max_clock_fault_ppm = 1'000'000;  // bounds the drift that the nemesis causes
   int first_broker_id = 0;
   int filtered_subscribers = 0;

@@ -18,6 +18,7 @@
 #include "tests/sim/nemesis.h"
 #include "tests/sim/services/service_run.h"
 #include "tests/sim/simulation.h"
+#include "tests/sim/tenants/tenant_run.h"
 
 namespace kvorum::sim {
 namespace {
@@ -41,6 +42,7 @@ std::string ReplayCommand(uint64_t seed, const RunnerOptions& options) {
                      std::chrono::duration_cast<std::chrono::seconds>(options.fault_phase).count(),
                      options.kafka      ? " --kafka"
                      : options.services ? " --services"
+                     : options.tenants  ? " --tenants"
                                         : "");
 }
 
@@ -50,7 +52,11 @@ RunResult RunSeed(uint64_t seed, const RunnerOptions& options) {
   });
   SimOptions drawn = DrawOptions(seed, options.fault_phase, options.kafka);
   drawn.print_events = options.print_events;
-  const auto run = [&] { return options.services ? RunService(drawn) : Simulation(drawn).Run(); };
+  const auto run = [&] {
+    return options.services  ? RunService(drawn)
+           : options.tenants ? RunTenants(drawn)
+                             : Simulation(drawn).Run();
+  };
   const RunResult result = run();
   if (options.check_determinism || seed % kDeterminismSample == 0) {
     drawn.print_events = false;
@@ -63,14 +69,15 @@ RunResult RunSeed(uint64_t seed, const RunnerOptions& options) {
 }
 
 // Returns how many marks were never reached. Each mode counts only its own marks as missing.
-uint64_t PrintMarks(const Marks& marks, bool kafka) {
+uint64_t PrintMarks(const Marks& marks, const RunnerOptions& options) {
   std::string never;
   uint64_t missing = 0;
   for (size_t i = 0; i < kMarkCount; ++i) {
     const Mark mark = static_cast<Mark>(i);
     if (marks.Count(mark) > 0) {
       fmt::print("  {:<34} {}\n", MarkName(mark), marks.Count(mark));
-    } else if (MarkName(mark).starts_with("kafka_") == kafka) {
+    } else if (MarkName(mark).starts_with("kafka_") == options.kafka &&
+               MarkName(mark).starts_with("tenant_") == options.tenants) {
       never += fmt::format(" {}", MarkName(mark));
       ++missing;
     }
@@ -106,7 +113,7 @@ class Campaign {
         Replace(workers, i);
       }
     }
-    const uint64_t missing = PrintMarks(marks_, options_.kafka);
+    const uint64_t missing = PrintMarks(marks_, options_);
     Summarise();
     return failed_ + (options_.require_marks ? missing : 0);
   }
@@ -220,12 +227,15 @@ class Campaign {
 }  // namespace
 
 void RunOneSeed(const RunnerOptions& options) {
-  fmt::print("seed={} {}\nfaults={}\n", options.base,
-             ToText(DrawOptions(options.base, options.fault_phase, options.kafka)),
-             Nemesis::Describe(options.base));
+  // With tenants, each generation has options of its own, which --log prints.
+  if (!options.tenants) {
+    fmt::print("seed={} {}\nfaults={}\n", options.base,
+               ToText(DrawOptions(options.base, options.fault_phase, options.kafka)),
+               Nemesis::Describe(options.base));
+  }
   std::fflush(stdout);
   const RunResult result = RunSeed(options.base, options);
-  PrintMarks(result.marks, options.kafka);
+  PrintMarks(result.marks, options);
   fmt::print("seed={} hash={:016x} events={} committed={}\n", options.base, result.hash,
              result.events, result.committed);
 }
@@ -250,6 +260,7 @@ uint64_t RunRegressions(const std::string& path) {
     std::string mode;
     options.kafka = words >> mode && mode == "kafka";
     options.services = mode == "services";
+    options.tenants = mode == "tenants";
     options.fault_phase = std::chrono::seconds(fault_seconds);
     failed += RunManySeeds(options);
   }

@@ -13,8 +13,9 @@ struct RunnerOptions {
   uint64_t seeds = 1;
   int jobs = 2;
   Duration fault_phase = std::chrono::seconds(30);
-  bool kafka = false;  // see SimOptions
+  bool kafka = false;     // see SimOptions
   bool services = false;  // see RunService
+  bool tenants = false;   // see RunTenants
   bool print_events = false;
   bool keep_going = false;         // after a failing seed
   bool check_determinism = false;  // run each seed twice

@@ -85,7 +85,7 @@ std::optional<NodeId> SimController::ParseClientEndpoint(const std::string& endp
 int64_t SimController::WallMs() const {
   return kWallStartMs + wall_offset_ms_ +
          std::chrono::duration_cast<std::chrono::milliseconds>(
-             world_.queue.now().time_since_epoch())
+             world_.queue.now().time_since_epoch() + world_.options.wall_clock_lead)
              .count();
 }
 

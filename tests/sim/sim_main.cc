@@ -47,6 +47,8 @@ int main(int argc, char** argv) {
   app.add_flag("--kafka", options.kafka, "Run a Kafka cluster with models of stock brokers");
   app.add_flag("--services", options.services, "Run a sharded service on exclusive topics")
       ->excludes("--kafka");
+  app.add_flag("--tenants", options.tenants, "Run etcd's clients on tenants, with restores")
+      ->excludes("--kafka", "--services");
   uint64_t transcripts = 0;
   app.add_option("--transcripts", transcripts, "Print this many transcripts of claims");
   app.add_flag("--log", options.print_events, "Print every event");

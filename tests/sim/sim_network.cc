@@ -108,17 +108,57 @@ void SimNetwork::SendRequest(ProcessId from, raft::SendRequest request) {
   CarryOrDuplicate(from.node, call->to, [this, call] { Deliver(call); });
 }
 
-void SimNetwork::SendReadBarrier(ProcessId from, NodeId to, v1::ReadBarrierRequest request,
-                                 PeerTransport::BarrierDone done) {
+void SimNetwork::CarryOrHold(NodeId from, NodeId to, const Arrival& arrival) {
+  const uint32_t permille = world_.network_faults.hold_permille;
+  if (permille == 0 || !random_.OneIn(permille, 1000)) {
+    return CarryOrDuplicate(from, to, arrival);
+  }
+  world_.log.Hit(Mark::kTenantPeerCallHeld);
+  world_.queue.After(std::chrono::milliseconds(LogUniform(random_, 20, 6000)),
+                     [=, this] { CarryOrDuplicate(from, to, arrival); });
+}
+
+template <typename Response>
+std::function<void(absl::StatusOr<Response>)> SimNetwork::FirstOrTimeout(
+    ProcessId caller, std::function<void(absl::StatusOr<Response>)> done) {
   constexpr Duration kTimeout = std::chrono::seconds(1);
-  const auto once = [this, from, done = std::move(done), is_done = std::make_shared<bool>(false)](
-                        absl::StatusOr<v1::ReadBarrierResponse> response) {
-    if (world_.FindProcess(from) != nullptr && !std::exchange(*is_done, true)) {
+  const auto once = [this, caller, done = std::move(done),
+                     is_done = std::make_shared<bool>(false)](absl::StatusOr<Response> response) {
+    if (world_.FindProcess(caller) != nullptr && !std::exchange(*is_done, true)) {
       done(std::move(response));
     }
   };
-  world_.queue.After(kTimeout, [once] { once(absl::DeadlineExceededError("no barrier")); });
-  CarryOrDuplicate(from.node, to, [this, from, to, once, request = std::move(request)] {
+  world_.queue.After(kTimeout, [once] { once(absl::DeadlineExceededError("no response")); });
+  return once;
+}
+
+void SimNetwork::SendWrites(ProcessId from, NodeId to,
+                            const std::shared_ptr<const v1::ForwardWritesRequest>& request,
+                            const PeerTransport::WritesDone& done) {
+  const auto once = FirstOrTimeout(from, done);
+  CarryOrHold(from.node, to, [=, this] { DeliverWrites(from.node, to, request, once); });
+}
+
+void SimNetwork::DeliverWrites(NodeId from, NodeId to,
+                               const std::shared_ptr<const v1::ForwardWritesRequest>& request,
+                               const PeerTransport::WritesDone& done) {
+  SimProcess* receiver = world_.RunningOn(to);
+  const auto respond = [=, this](const absl::StatusOr<v1::ForwardWritesResponse>& response) {
+    CarryOrHold(to, from, [done, response] { done(response); });
+  };
+  if (IsCut(from, to)) {
+    Carry(from, to, [=, this] { DeliverWrites(from, to, request, done); });
+  } else if (receiver != nullptr) {
+    receiver->PostCommand([=, once = receiver->Once<v1::ForwardWritesResponse>(respond)](Now now) {
+      receiver->node().HandleForwardWrites(now, *request, once);
+    });
+  }
+}
+
+void SimNetwork::SendReadBarrier(ProcessId from, NodeId to, v1::ReadBarrierRequest request,
+                                 PeerTransport::BarrierDone done) {
+  const auto once = FirstOrTimeout(from, std::move(done));
+  CarryOrHold(from.node, to, [this, from, to, once, request = std::move(request)] {
     DeliverBarrier(from.node, to, request, once);
   });
 }
@@ -133,7 +173,7 @@ void SimNetwork::DeliverBarrier(NodeId from, NodeId to, const v1::ReadBarrierReq
       if (response.ok() && response->has_renewal() && response->renewal().code() == 0) {
         world_.locks->OnRenewedForFollower(*receiver, request.renewal().session_id());
       }
-      CarryOrDuplicate(to, from, [done, response] { done(response); });
+      CarryOrHold(to, from, [done, response] { done(response); });
     };
     receiver->Post([=](Now now) { receiver->node().HandleReadBarrier(now, request, respond); });
   }

@@ -26,6 +26,9 @@ class SimNetwork {
   // `done` gets the first response, or a timeout. It is dropped if the sender has died.
   void SendReadBarrier(ProcessId from, NodeId to, v1::ReadBarrierRequest request,
                        PeerTransport::BarrierDone done);
+  void SendWrites(ProcessId from, NodeId to,
+                  const std::shared_ptr<const v1::ForwardWritesRequest>& request,
+                  const PeerTransport::WritesDone& done);
 
   // Delivers `request` to `to` as a turn of its own, out of thin air. The checkers hold the
   // receiver to it if the message must change nothing.
@@ -56,6 +59,15 @@ class SimNetwork {
   void Carry(NodeId from, NodeId to, Arrival arrival);
   // Like Carry, but sometimes brings the message twice.
   void CarryOrDuplicate(NodeId from, NodeId to, const Arrival& arrival);
+  // Like CarryOrDuplicate, but sometimes holds the message back first, so that others overtake it.
+  void CarryOrHold(NodeId from, NodeId to, const Arrival& arrival);
+  // Returns a callback that passes only its first result on, which is a timeout after a second.
+  template <typename Response>
+  std::function<void(absl::StatusOr<Response>)> FirstOrTimeout(
+      ProcessId caller, std::function<void(absl::StatusOr<Response>)> done);
+  void DeliverWrites(NodeId from, NodeId to,
+                     const std::shared_ptr<const v1::ForwardWritesRequest>& request,
+                     const PeerTransport::WritesDone& done);
   void DeliverBarrier(NodeId from, NodeId to, const v1::ReadBarrierRequest& request,
                       const PeerTransport::BarrierDone& done);
   Duration DrawDelay(NodeId from, NodeId to);

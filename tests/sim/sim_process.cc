@@ -5,6 +5,7 @@
 #include "tests/sim/checkers/checks.h"
 #include "tests/sim/kafka/sim_listener.h"
 #include "tests/sim/sim_network.h"
+#include "tests/sim/tenants/sim_etcd_listener.h"
 #include "tests/support/access.h"
 
 namespace kvorum::sim {
@@ -50,6 +51,7 @@ NodeConfig MakeNodeConfig(const World& world, const SimController& machine, uint
   // Longer than anybody retries, on the fastest clock.
   config.controller.requests.max_age_ms = kRequestRetention.count();
   config.controller.max_pending_replies = options.max_pending_replies;
+  config.controller.tenant_slice = options.tenant_slice;
   config.snapshots = {.max_log_bytes = options.snapshots.max_log_bytes,
                       .max_interval = options.snapshots.max_interval,
                       .retention_bytes = options.snapshots.retention_bytes,
@@ -79,18 +81,25 @@ SimProcess::SimProcess(World& world, SimController& machine, ProcessId id,
       kafka_listener_(world.options.kafka
                           ? std::make_unique<SimListener>(world, *this, random_.Fork())
                           : nullptr),
-      node_(std::make_unique<Node>(
-          MakeNodeConfig(world, machine, StartOf(id)),
-          Node::Ports{.storage = storage_,
-                      .transport = *this,
-                      .host = *this,
-                      .feed = kafka_listener_ != nullptr
-                                  ? static_cast<CommitFeed&>(*kafka_listener_)
-                                  : publisher_,
-                      .observer = *this},
-          recovered, random_.Fork(), LocalNow())) {}
+      etcd_listener_(world.options.tenants
+                         ? std::make_unique<SimEtcdListener>(world, *this, random_.Fork())
+                         : nullptr),
+      node_(std::make_unique<Node>(MakeNodeConfig(world, machine, StartOf(id)),
+                                   Node::Ports{.storage = storage_,
+                                               .transport = *this,
+                                               .host = *this,
+                                               .feed = ChooseFeed(),
+                                               .observer = *this},
+                                   recovered, random_.Fork(), LocalNow())) {}
 
 SimProcess::~SimProcess() = default;
+
+CommitFeed& SimProcess::ChooseFeed() {
+  if (kafka_listener_ != nullptr) {
+    return *kafka_listener_;
+  }
+  return etcd_listener_ != nullptr ? static_cast<CommitFeed&>(*etcd_listener_) : publisher_;
+}
 
 RequestContext SimProcess::ContextOf(TimePoint deadline, std::optional<int32_t> broker) const {
   if (!world_.options.judges_callers) {
@@ -193,6 +202,13 @@ bool SimProcess::SendReadBarrier(const raft::Voter& leader, v1::ReadBarrierReque
   return true;
 }
 
+bool SimProcess::SendWrites(const raft::Voter& leader,
+                            const std::shared_ptr<const v1::ForwardWritesRequest>& request,
+                            const WritesDone& done) {
+  world_.network->SendWrites(id_, leader.key.node_id, request, done);
+  return true;
+}
+
 void SimProcess::ScheduleTurn() {
   if (!in_turn_) {
     ScheduleTurnAt(world_.queue.now() + DrawBetween(random_, {}, world_.options.max_turn_delay));
@@ -220,6 +236,9 @@ void SimProcess::PauseUntil(TimePoint when) {
   publisher_.PauseUntil(when);
   if (kafka_listener_ != nullptr) {
     kafka_listener_->PauseUntil(when);
+  }
+  if (etcd_listener_ != nullptr) {
+    etcd_listener_->PauseUntil(when);
   }
   ScheduleTurnAt(when);
 }
@@ -283,6 +302,9 @@ void SimProcess::FinishTurn() {
   if (kafka_listener_ != nullptr) {
     kafka_listener_->Flush();
   }
+  if (etcd_listener_ != nullptr) {
+    etcd_listener_->Flush();
+  }
   if (shutdown_began_.has_value()) {
     const Duration since = world_.queue.now() - *shutdown_began_;
     if (MayExit()) {
@@ -341,6 +363,9 @@ void SimProcess::Die() {
   publisher_.Die();
   if (kafka_listener_ != nullptr) {
     kafka_listener_->Die();
+  }
+  if (etcd_listener_ != nullptr) {
+    etcd_listener_->Die();
   }
 }
 

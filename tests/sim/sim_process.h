@@ -19,6 +19,7 @@
 
 namespace kvorum::sim {
 
+class SimEtcdListener;
 class SimListener;
 
 // One incarnation of a controller: a Node on a virtual loop with the ports around it. A turn takes
@@ -39,6 +40,8 @@ class SimProcess : public NodeHost, public NodeObserver, public PeerTransport {
   SimPublisher& publisher() { return publisher_; }
   // REQUIRES: options.kafka.
   SimListener& kafka_listener() { return *kafka_listener_; }
+  // REQUIRES: options.tenants.
+  SimEtcdListener& etcd_listener() { return *etcd_listener_; }
   Now LocalNow() const;
 
   // Of a request from outside: a super-user's, or that broker's, where callers are judged.
@@ -59,6 +62,9 @@ class SimProcess : public NodeHost, public NodeObserver, public PeerTransport {
   void Send(raft::SendRequest request) override;
   bool SendReadBarrier(const raft::Voter& leader, v1::ReadBarrierRequest request,
                        BarrierDone done) override;
+  bool SendWrites(const raft::Voter& leader,
+                  const std::shared_ptr<const v1::ForwardWritesRequest>& request,
+                  const WritesDone& done) override;
 
   // Client commands: wait while the node does not accept them.
   void PostCommand(std::function<void(Now)> task);
@@ -72,6 +78,7 @@ class SimProcess : public NodeHost, public NodeObserver, public PeerTransport {
   bool is_shutting_down() const { return shutdown_began_.has_value(); }
   bool is_in_turn() const { return in_turn_; }
   bool is_paused() const { return paused_until_ > world_.queue.now(); }
+  TimePoint paused_until() const { return paused_until_; }
   uint64_t turns() const { return turns_; }
 
   // Wraps a reply: it must come exactly once, and after a storage failure say nothing but errors.
@@ -100,6 +107,7 @@ class SimProcess : public NodeHost, public NodeObserver, public PeerTransport {
   // Production exits at once. Here the process lives a little longer, to see that the node does
   // nothing any more.
   void CrashSoon();
+  CommitFeed& ChooseFeed();
   void ScheduleTurnAt(TimePoint when);
   void RunTurn();
   void TakeEvents(Now now);
@@ -124,8 +132,9 @@ class SimProcess : public NodeHost, public NodeObserver, public PeerTransport {
 
   SimStorage storage_;
   SimPublisher publisher_;
-  std::unique_ptr<SimListener> kafka_listener_;  // null unless options.kafka
-  std::unique_ptr<Node> node_;                   // posts to the loop from the beginning
+  std::unique_ptr<SimListener> kafka_listener_;     // null unless options.kafka
+  std::unique_ptr<SimEtcdListener> etcd_listener_;  // null unless options.tenants
+  std::unique_ptr<Node> node_;                      // posts to the loop from the beginning
 };
 
 }  // namespace kvorum::sim

@@ -8,6 +8,7 @@
 #include "tests/sim/sim_controller.h"
 #include "tests/sim/sim_process.h"
 #include "tests/sim/stale_probe.h"
+#include "tests/sim/tenants/tenant_workload.h"
 
 namespace kvorum::sim {
 namespace {
@@ -19,7 +20,7 @@ constexpr uint64_t kGuestSalt = 0x6b766f72756d0acbULL;
 
 }  // namespace
 
-Simulation::Simulation(SimOptions options)
+Simulation::Simulation(SimOptions options, TenantLineage* lineage)
     : world_(std::move(options)),
       random_(world_.options.seed),
       network_(world_, random_.Fork()),
@@ -42,6 +43,10 @@ Simulation::Simulation(SimOptions options)
   if (world_.options.judges_callers) {
     guest_ =
         std::make_unique<Guest>(world_, model_checker_, Random(world_.options.seed ^ kGuestSalt));
+  }
+  if (lineage != nullptr) {
+    tenants_ = std::make_unique<TenantWorkload>(world_, *lineage, random_.Fork());
+    world_.tenants = tenants_.get();
   }
 }
 
@@ -139,6 +144,9 @@ void Simulation::StartActors() {
   if (guest_ != nullptr) {
     guest_->Start();
   }
+  if (tenants_ != nullptr) {
+    tenants_->Start();
+  }
 }
 
 RunResult Simulation::Run() {
@@ -152,6 +160,9 @@ RunResult Simulation::Run() {
   if (guest_ != nullptr) {
     guest_->Stop();
   }
+  if (tenants_ != nullptr) {
+    tenants_->Stop();
+  }
   for (const auto& session : sessions_) {
     session->Stop();
   }
@@ -163,6 +174,9 @@ RunResult Simulation::Run() {
   checks_.Sweep();
   model_checker_.CheckEnd();
   lock_checker_.CheckEnd();
+  if (tenants_ != nullptr) {
+    tenants_->Finish();
+  }
   return {.hash = world_.log.hash(),
           .events = world_.queue.executed(),
           .committed = world_.ghost.end_offset().value(),

@@ -24,6 +24,8 @@
 
 namespace kvorum::sim {
 
+struct TenantLineage;
+
 struct RunResult {
   uint64_t hash = 0;  // over everything that happened
   uint64_t events = 0;
@@ -35,7 +37,8 @@ struct RunResult {
 // invariant ends the process (KVORUM_CHECK). Use once.
 class Simulation {
  public:
-  explicit Simulation(SimOptions options);
+  // `lineage` is set exactly if options.tenants is.
+  explicit Simulation(SimOptions options, TenantLineage* lineage = nullptr);
   ~Simulation();
 
   RunResult Run();
@@ -68,7 +71,8 @@ class Simulation {
   std::unique_ptr<QuorumOperator> operator_of_quorum_;
   std::unique_ptr<Nemesis> nemesis_;
   std::unique_ptr<DomainClient> domain_client_;
-  std::unique_ptr<Guest> guest_;  // null where nobody is judged
+  std::unique_ptr<Guest> guest_;             // null where nobody is judged
+  std::unique_ptr<TenantWorkload> tenants_;  // null unless options.tenants
 };
 
 }  // namespace kvorum::sim

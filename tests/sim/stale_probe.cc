@@ -8,9 +8,12 @@
 
 #include "tests/sim/checkers/reply_checker.h"
 #include "tests/sim/sim_process.h"
+#include "tests/sim/tenants/tenant_workload.h"
 
 namespace kvorum::sim {
 namespace {
+
+constexpr Duration kProbeInterval = std::chrono::milliseconds(250);
 
 template <typename Reply, typename Request, typename Handler>
 void AskDeposedLeader(World& world, SimProcess& process, Now now, const Request& request,
@@ -52,6 +55,12 @@ bool IsDeposed(const World& world, const SimProcess& process) {
          process.node().core().epoch() < world.ghost.end().epoch;
 }
 
+// The probe's turn makes a paused leader resign. With tenants it therefore waits for the end of the
+// pause, when the successor has changed something. The other modes keep their recorded seeds.
+bool IsProbeDue(const World& world, const SimProcess& process) {
+  return world.tenants == nullptr || process.paused_until() <= world.queue.now() + kProbeInterval;
+}
+
 void Probe(World& world, SimProcess& process, Now now) {
   const auto stale = process.node().active_controller().latest();
   const auto truth = world.ghost.image();
@@ -73,13 +82,16 @@ void Probe(World& world, SimProcess& process, Now now) {
 }  // namespace
 
 void ProbeDeposedLeaders(World& world) {
-  world.queue.After(std::chrono::milliseconds(250), [&world] { ProbeDeposedLeaders(world); });
+  world.queue.After(kProbeInterval, [&world] { ProbeDeposedLeaders(world); });
   for (const auto& machine : world.controllers) {
     if (SimProcess* process = world.RunningOn(machine.first);
-        process != nullptr && IsDeposed(world, *process)) {
+        process != nullptr && IsDeposed(world, *process) && IsProbeDue(world, *process)) {
       // This is a whole turn, in which the requests overtake the peers' messages after a pause.
       process->RunAlone([&](Now now) {
         Probe(world, *process, now);
+        if (world.tenants != nullptr) {
+          world.tenants->Probe(*process, now);
+        }
         process->node().HandleTimer(now);
       });
     }

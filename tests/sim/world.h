@@ -24,6 +24,7 @@ class LockChecker;
 class SimController;
 class SimNetwork;
 class SimProcess;
+class TenantWorkload;
 
 // One incarnation of a controller: a restart makes another.
 struct ProcessId {
@@ -53,7 +54,7 @@ struct World {
   GhostLog ghost;
   FaultAtlas atlas;
   raft::VoterSet bootstrap_voters;
-  uint64_t generation = 1;
+  uint64_t generation = options.generation;
   uint64_t streams_opened = 0;
   std::map<NodeId, std::unique_ptr<SimController>> controllers;
   // Machines that came up with a copy of another one's disk, by ids of their own.
@@ -70,6 +71,7 @@ struct World {
   Checks* checks = nullptr;
   DiskBirths* births = nullptr;
   LockChecker* locks = nullptr;
+  TenantWorkload* tenants = nullptr;  // null unless options.tenants
 
   NetworkFaults network_faults;
   bool is_calm = false;  // nothing breaks for a while: what happens to a disk's copy is looked at

@@ -46,6 +46,7 @@ void TenantDuty::HandleWrites(Now now, const v1::ForwardWritesRequest& request,
   KVORUM_MUTANT(TenantReplyAtOnce, return done(std::move(response)));
   KVORUM_MUTANT(TenantReplyUnconfirmed, return replies_.SendCommitted<v1::ForwardWritesResponse>(
                                             std::move(response), arrival.deadline, done));
+  KVORUM_MUTANT(TenantReplyKept, done = [done, response](const auto&) { done(response); });
   replies_.Send<v1::ForwardWritesResponse>(std::move(response), arrival, std::move(done));
 }
 

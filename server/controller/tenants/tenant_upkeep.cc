@@ -73,6 +73,9 @@ std::optional<v1::MetadataRecord> TenantUpkeep::Visit(Now now, const Tenant& ten
   if (keyspace.trimmed() < keyspace.compacted()) {
     Revision limit = std::min(keyspace.compacted(), ages.old);
     KVORUM_MUTANT(TrimsAtOnce, limit = keyspace.compacted());
+    KVORUM_MUTANT(CompactedHistoryCounts,
+                  if (keyspace.history_bytes() > tenant.settings->max_history_bytes())
+                      bounds.set_compacted(keyspace.revision()));
     bounds.set_trimmed(EndOfSlice(keyspace, limit, std::numeric_limits<int64_t>::max()));
     return bounds.trimmed() > keyspace.trimmed() ? std::optional(record) : std::nullopt;
   }

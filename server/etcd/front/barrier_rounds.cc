@@ -39,11 +39,9 @@ bool BarrierRounds::OnFinished(const absl::StatusOr<v1::ReadBarrierResponse>& re
     return false;
   }
   is_busy_ = false;
-  if (KVORUM_IS_MUTANT(ReadJoinsEarlierRound) && kind_ == BarrierKind::kRead) {
-    for (; !unsent_.empty(); unsent_.pop_front()) {
-      requests.push_back(std::move(unsent_.front()));
-    }
-  }
+  KVORUM_MUTANT(ReadJoinsEarlierRound,
+                for (; kind_ == BarrierKind::kRead && !unsent_.empty(); unsent_.pop_front())
+                    requests.push_back(std::move(unsent_.front())));
   const Offset offset(response->read_offset());
   for (int i = 0; std::cmp_less(i, requests.size()); ++i) {
     Request& request = requests[i];

@@ -72,7 +72,8 @@ class RangeCall final : public FrontCall {
         return ToStatus(Error::kRangeStreamFilters);
       }
     }
-    if (request_.serializable() || KVORUM_IS_MUTANT(RangeWithoutBarrier)) {
+    KVORUM_MUTANT(RangeWithoutBarrier, request_.set_serializable(true));
+    if (request_.serializable()) {
       Begin();
     } else {
       WhenCurrent([this] { Begin(); });

@@ -250,6 +250,7 @@ class WatchCall final : public FrontCall {
 
   // Returns true if the watch has sent every event up to the newest revision, and has begun.
   bool IsCurrent(const Watch& watch) const {
+    KVORUM_MUTANT(ProgressBeforeStart, return watch.state == Watch::State::kIdle);
     return watch.state == Watch::State::kIdle && watch.start <= keyspace().revision();
   }
 

@@ -46,10 +46,9 @@ WatchIndex::Watches::iterator WatchIndex::Erase(Watches::iterator at, OfTenant& 
 WatchIndex::Watches::iterator WatchIndex::Mark(Watches::iterator at, tenants::Revision from,
                                                OfTenant& idle) {
   Watch& watch = *at->second;
+  KVORUM_MUTANT(IdleCursorStays, from = watch.cursor);
   // A cursor that stayed at the last event could be below `trimmed`, although nothing was missed.
-  if (!KVORUM_IS_MUTANT(IdleCursorStays)) {
-    watch.cursor = std::max(watch.cursor, from);
-  }
+  watch.cursor = std::max(watch.cursor, from);
   watch.state = Watch::State::kMarked;
   watch.on_marked(watch);
   return Erase(at, idle);
@@ -72,7 +71,9 @@ void WatchIndex::Follow(const tenants::Keyspace& keyspace, OfTenant& idle) {
   }
   // After a snapshot the changes can be gone, or too many for one turn.
   const tenants::Keyspace::Changes& changes = keyspace.changes();
-  if ((keyspace.trimmed() > first.revision && !KVORUM_IS_MUTANT(GapMarksNoWatch)) ||
+  bool has_gap = keyspace.trimmed() > first.revision;
+  KVORUM_MUTANT(GapMarksNoWatch, has_gap = false);
+  if (has_gap ||
       changes.size() - changes.Rank(first) > size_t{2} * tenants::kMaxChangesPerRevision) {
     while (!idle.by_prefix.empty()) {
       Mark(idle.by_prefix.begin(), first.revision, idle);

@@ -138,6 +138,7 @@ absl::StatusOr<v1::TenantRecord> FinishTenantImport(const CommandContext& contex
       record.base_revision() == 0 ||
       record.base_revision() + tenants::JumpDistance(context.wall_ms) <= record.import_revision();
   KVORUM_MUTANT(ImportKeepsBase, sets_base = false);
+  KVORUM_MUTANT(ImportRaisesBase, sets_base = true);
   if (sets_base) {
     record.set_base_revision(record.import_revision());
   }

@@ -1,0 +1,89 @@
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "server/base/random.h"
+#include "server/etcd/front/front.h"
+#include "server/metadata/tenants/keyspace.h"
+#include "server/node/ports.h"
+#include "tests/sim/tenants/trim_checker.h"
+#include "tests/sim/world.h"
+
+namespace kvorum::sim {
+
+class SimEtcdCall;
+
+// The etcd listener of one process: the real etcd::Front on a virtual loop of its own, connected to
+// the node as in production. It is the node's commit feed, and passes every event on to the
+// publisher. Owned by SimProcess.
+class SimEtcdListener final : public CommitFeed, public etcd::Host, private etcd::Backend {
+ public:
+  SimEtcdListener(World& world, SimProcess& process, Random random);
+  ~SimEtcdListener() override;
+
+  // CommitFeed, on the node loop.
+  void OnCommit(publish::CommittedUpdate update) override;
+  void OnImage(std::shared_ptr<const MetadataImage> image) override;
+  void OnLeader(publish::LeaderView leader) override;
+  void OnFreshness(publish::Freshness freshness) override;
+  // Call it at the end of each turn of the node loop.
+  void Flush();
+
+  // Host. The simulated clients run on this loop too.
+  Now ReadClock() override;
+  void Post(std::function<void()> task) override;
+  void RunAfter(Duration delay, std::function<void()> task) override;
+  void RunInBackground(std::function<bool()> work, std::function<void(bool)> done) override;
+
+  // Keeps the call until it has ended, and opens it in the next turn.
+  void Accept(const std::shared_ptr<SimEtcdCall>& call);
+  const std::map<uint64_t, std::shared_ptr<SimEtcdCall>>& calls() const { return calls_; }
+  // Runs this loop although it is paused, and gives its requests to the node ahead of the node's
+  // other events. REQUIRES: the node is in a turn.
+  void Overtake(Now now);
+
+  // Returns the tenant as the front sees it, or null.
+  const tenants::Keyspace* ViewOf(TenantId tenant) const;
+  // Returns how often the front got an image that lacks changes of the tenant since the last one.
+  int GapsOf(TenantId tenant) { return gaps_[tenant]; }
+
+  void PauseUntil(TimePoint when);
+  // Abandons all calls, because the process ends.
+  void Die();
+
+ private:
+  // Backend.
+  void Write(std::vector<etcd::OutgoingWrite> writes) override;
+  void SendBarrier(etcd::BarrierKind kind, v1::ReadBarrierRequest request) override;
+
+  void OnNode(std::function<void(Now)> task);
+  void DeliverFacts();
+  void RunTasks(int count);
+  void ScheduleTurnAt(TimePoint when);
+  void RunTurn();
+
+  World& world_;
+  SimProcess& process_;
+  Random random_;
+  TrimChecker trims_;
+  std::vector<etcd::Fact> facts_;    // collected during the node's current turn
+  std::vector<etcd::Fact> flushed_;  // waiting for this loop
+  SharedImage<TenantsImage> view_;
+  std::map<TenantId, int> gaps_;
+  std::deque<std::function<void()>> tasks_;
+  std::multimap<TimePoint, std::function<void()>> timers_;  // by the machine's clock
+  std::map<uint64_t, std::shared_ptr<SimEtcdCall>> calls_;
+  uint64_t last_call_ = 0;
+  const Now* overtaking_ = nullptr;  // set during Overtake
+  TimePoint next_turn_ = kNever;
+  uint64_t turn_generation_ = 0;
+  TimePoint paused_until_{};
+  etcd::Front front_;
+};
+
+}  // namespace kvorum::sim
