@@ -107,6 +107,9 @@ std::shared_ptr<Call> Front::Open(CallHead head, CallSink& sink) {
   const Now now = context_->host.ReadClock();
   const bool needs_tenant = head.method != Method::kHealth && head.method != Method::kAuthenticate;
   absl::Status status = context_->member.CheckAvailable(now.now, head.requires_leader);
+  if (head.requires_leader && !context_->member.leader.leader_id.has_value()) {
+    status = ToStatus(Error::kNoLeader);  // open calls outlast an election, but new ones fail fast
+  }
   if (status.ok() && !context_->member.has_caught_up) {
     // Clients do not repeat a refused write, so calls wait. Watches are reopened anyway, and too
     // many of them would exhaust the budget of waiting calls.
