@@ -11,7 +11,7 @@ import (
 	"kvorum.invalid/kvorum.git/tests/etcd/cluster"
 )
 
-// These behaviours depend on time or on sizes, so the differential test does not cover them.
+// These behaviours depend on time, on sizes or on chosen ids, so the differential test does not cover them.
 
 func TestPeriodicProgress(t *testing.T) {
 	t.Parallel()
@@ -27,6 +27,16 @@ func TestPeriodicProgress(t *testing.T) {
 		requireEqual(t, "events", len(response.Events), 0)
 		progress = response.Header.Revision
 	}
+}
+
+func TestLeasesAreListedInTheOrderOfTheirGrants(t *testing.T) {
+	t.Parallel()
+	client, ctx := cluster.Start(t, cluster.Options{Etcd: *onEtcd, Size: 1}).Client(clientv3.Config{}), bounded(t)
+	var granted []clientv3.LeaseStatus
+	for range 8 {
+		granted = append(granted, clientv3.LeaseStatus{ID: ok(client.Grant(ctx, 600))(t).ID})
+	}
+	requireEqual(t, "the leases", fmt.Sprint(ok(client.Leases(ctx))(t).Leases), fmt.Sprint(granted))
 }
 
 func TestLargeRevisionIsFragmentedOnRequest(t *testing.T) {

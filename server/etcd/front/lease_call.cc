@@ -45,14 +45,21 @@ class LeaseCall final : public FrontCall {
     }
     etcdserverpb::LeaseGrantResponse response;
     response.set_ttl(std::max(request.ttl(), tenants::kMinLeaseSeconds));
-    response.set_id(request.id());
-    while (response.id() == 0) {
-      response.set_id(static_cast<int64_t>(context().random.Next() >> 1U));
-    }
+    response.set_id(request.id() != 0 ? request.id() : ChooseId());
     v1::TenantWrite write;
     write.mutable_grant()->set_lease_id(response.id());
     write.mutable_grant()->set_ttl_seconds(response.ttl());
     return WriteAndReply(std::move(write), std::move(response));
+  }
+
+  // Counts up from a random number, so that leases are listed in the order of their grants, as
+  // etcd's tests expect. Each tenant has its own count, which shows nothing about the others.
+  tenants::LeaseId ChooseId() {
+    tenants::LeaseId& last = context().counters[grant().tenant].last_lease_id;
+    if (last == 0) {
+      last = static_cast<tenants::LeaseId>(context().random.Next() >> 2U);
+    }
+    return ++last;
   }
 
   absl::Status Revoke(std::string_view message) {
