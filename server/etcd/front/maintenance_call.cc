@@ -87,7 +87,8 @@ class MaintenanceCall final : public FrontCall {
     etcdserverpb::StatusResponse response;
     response.set_version(kServedVersion);
     response.set_storageversion(kServedVersion);
-    response.set_dbsize(keyspace().bytes() + keyspace().history_bytes());
+    // etcd's database is never empty, and clients' tests rely on that.
+    response.set_dbsize(std::max<int64_t>(keyspace().bytes() + keyspace().history_bytes(), 1));
     response.set_dbsizeinuse(response.dbsize());
     response.set_dbsizequota(settings.max_bytes() + settings.max_history_bytes());
     response.set_raftindex(std::max(applied, member.leader.high_watermark).value());
