@@ -122,10 +122,15 @@ void SimEtcdListener::OnNode(std::function<void(Now)> task) {
   }
 }
 
-void SimEtcdListener::Overtake(Now now) {
+void SimEtcdListener::Overtake(Now now, const std::vector<std::shared_ptr<SimEtcdCall>>& calls) {
+  std::deque<std::function<void()>> waiting = std::exchange(tasks_, {});
+  for (const std::shared_ptr<SimEtcdCall>& call : calls) {
+    Accept(call);
+  }
   overtaking_ = &now;
   RunTasks(std::numeric_limits<int>::max());
   overtaking_ = nullptr;
+  tasks_ = std::move(waiting);
 }
 
 Now SimEtcdListener::ReadClock() { return process_.LocalNow(); }

@@ -43,9 +43,9 @@ class SimEtcdListener final : public CommitFeed, public etcd::Host, private etcd
   // Keeps the call until it has ended, and opens it in the next turn.
   void Accept(const std::shared_ptr<SimEtcdCall>& call);
   const std::map<uint64_t, std::shared_ptr<SimEtcdCall>>& calls() const { return calls_; }
-  // Runs this loop although it is paused, and gives its requests to the node ahead of the node's
-  // other events. REQUIRES: the node is in a turn.
-  void Overtake(Now now);
+  // Opens the calls ahead of all waiting work of this loop and of the node, even if both are
+  // paused. REQUIRES: the node is in a turn.
+  void Overtake(Now now, const std::vector<std::shared_ptr<SimEtcdCall>>& calls);
 
   // Returns the tenant as the front sees it, or null.
   const tenants::Keyspace* ViewOf(TenantId tenant) const;

@@ -17,6 +17,21 @@
 #include "tests/sim/tenants/watch_stream.h"
 
 namespace kvorum::sim {
+namespace {
+
+// Its comparison fails on a leader that is at `revision`, so it appends nothing there.
+etcdserverpb::TxnRequest PutIfChangedSince(int64_t revision) {
+  etcdserverpb::TxnRequest txn;
+  etcdserverpb::Compare& compare = *txn.add_compare();
+  compare.set_key(std::string(kTenantKeys[0]));
+  compare.set_target(etcdserverpb::Compare::MOD);
+  compare.set_result(etcdserverpb::Compare::GREATER);
+  compare.set_mod_revision(revision);
+  txn.add_success()->mutable_request_put()->set_key(compare.key());
+  return txn;
+}
+
+}  // namespace
 
 TenantWorkload::TenantWorkload(World& world, TenantLineage& lineage, Random random)
     : world_(world),
@@ -81,7 +96,7 @@ void TenantWorkload::Start() {
   Repeat(std::chrono::milliseconds(150), &TenantWorkload::Operate);
   Repeat(std::chrono::milliseconds(LogUniform(random_, 30, 300)), &TenantWorkload::Call);
   if (random_.OneIn(2, 3)) {
-    Repeat(std::chrono::milliseconds(LogUniform(random_, 3000, 12'000)), &TenantWorkload::Disturb);
+    Repeat(std::chrono::milliseconds(LogUniform(random_, 2000, 8000)), &TenantWorkload::Disturb);
   }
 }
 
@@ -157,32 +172,30 @@ std::shared_ptr<SimEtcdCall> TenantWorkload::DrawCall(SimProcess& process,
 }
 
 void TenantWorkload::Probe(SimProcess& process, Now now) {
-  SimEtcdListener& listener = process.etcd_listener();
+  // A barrier makes Raft notice the lost quorum at once, so writes do not share a probe with one.
+  const bool writes = random_.OneIn(2, 3);
+  std::vector<std::shared_ptr<SimEtcdCall>> calls;
   const auto stale = process.node().active_controller().latest();
   for (const auto& [id, tenant] : stale->tenants().by_id) {
     if (!model_.tenants().contains(id)) {
       continue;
     }
-    // Here the comparison fails, and on any newer revision with a put it holds.
-    etcdserverpb::TxnRequest txn;
-    etcdserverpb::Compare& compare = *txn.add_compare();
-    compare.set_key(std::string(kTenantKeys[0]));
-    compare.set_target(etcdserverpb::Compare::MOD);
-    compare.set_result(etcdserverpb::Compare::GREATER);
-    compare.set_mod_revision(tenant->keyspace.revision());
-    txn.add_success()->mutable_request_put()->set_key(compare.key());
-    listener.Accept(MakeUnaryCall(SetupFor(process, id), txn));
-    RequestDraws draws(random_, model_.tenants().at(id).newest());
-    const etcdserverpb::TxnRequest read = draws.DrawRead();
-    listener.Accept(MakeUnaryCall(SetupFor(process, id), read));
-    for (const auto& lease : tenant->keyspace.leases()) {
-      listener.Accept(MakeLeaseQuery(SetupFor(process, id), lease.key, /*renews=*/true));
+    if (writes) {
+      calls.push_back(
+          MakeUnaryCall(SetupFor(process, id), PutIfChangedSince(tenant->keyspace.revision())));
+      continue;
     }
-    if (stale->provenance() == process.node().committed_image()->provenance()) {
-      world_.log.Hit(Mark::kTenantIdleDeposedLeaderAsked);
+    const etcdserverpb::TxnRequest read =
+        RequestDraws(random_, model_.tenants().at(id).newest()).DrawRead();
+    calls.push_back(MakeUnaryCall(SetupFor(process, id), read));
+    for (const auto& lease : tenant->keyspace.leases()) {
+      calls.push_back(MakeLeaseQuery(SetupFor(process, id), lease.key, /*renews=*/true));
     }
   }
-  listener.Overtake(now);
+  if (!calls.empty() && stale->provenance() == process.node().committed_image()->provenance()) {
+    world_.log.Hit(Mark::kTenantIdleDeposedLeaderAsked);
+  }
+  process.etcd_listener().Overtake(now, calls);
   process.node().EndTurn(now);
 }
 
@@ -193,12 +206,12 @@ void TenantWorkload::Disturb() {
   if (world_.is_calm || process == nullptr || process->is_paused()) {
     return;
   }
-  const uint64_t kind = random_.Below(4);
-  if (kind == 0) {
-    FreezeIdleLeader(/*attempts=*/200);
-  } else if (kind == 1) {
+  const uint64_t kind = random_.Below(6);
+  if (kind < 3) {
+    FreezeIdleLeader(/*attempts=*/400);
+  } else if (kind == 3) {
     DeafenMember(process->id().node);
-  } else if (kind == 2) {
+  } else if (kind == 4) {
     world_.log.Line("the etcd loop of {} stalls", process->id());
     process->etcd_listener().PauseUntil(
         world_.queue.now() + std::chrono::milliseconds(LogUniform(random_, 500, 12'000)));
