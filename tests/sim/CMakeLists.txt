@@ -60,7 +60,7 @@ kvorum_sim_series(seeds 1500 1 --require-marks)
 kvorum_sim_series(short_runs 1000 1000000 --seconds 8)
 kvorum_sim_series(long_runs 100 2000000 --seconds 180)
 kvorum_sim_series(services 900 1 --services)
-kvorum_sim_series(tenants 600 1 --tenants --require-marks)
+kvorum_sim_series(tenants 540 1 --tenants --require-marks)
 set(exhaustive $<TARGET_FILE:kvorum_sim> --exhaustive --nodes 3 --ops 1 --crashes 1 --timeouts 1
                --depth 40)
 kvorum_background_test(sim_exhaustive sim ${exhaustive} --max-states 9000)

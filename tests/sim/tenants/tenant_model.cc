@@ -198,7 +198,11 @@ void TenantModel::TakeCompaction(const GhostBatch& batch,
 void TenantModel::TakeContent(const GhostBatch& batch, const v1::TenantContentRecord& record) {
   PlainTenant& state = Advance(record.tenant_id(), batch);
   for (const v1::TenantLeaseRecord& lease : record.leases()) {
-    Promise(state.leases[lease.lease_id()] = NewLease(lease.ttl_seconds()), world_.queue.now());
+    // The import's end starts the lease. It follows the first commit of a step, but it can have
+    // been appended long before a repeated step commits.
+    if (!state.leases.contains(lease.lease_id())) {
+      Promise(state.leases[lease.lease_id()] = NewLease(lease.ttl_seconds()), world_.queue.now());
+    }
   }
   PlainKeys keys = *state.keys;
   for (const v1::TenantKey& key : record.keys()) {
