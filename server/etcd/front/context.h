@@ -21,7 +21,7 @@ namespace kvorum::etcd {
 
 class FrontCall;
 
-// What this member counts for one tenant.
+// This member's counters for one tenant.
 struct TenantCounters {
   int64_t calls = 0;
   int64_t refusals = 0;  // for a limit

@@ -13,7 +13,7 @@ namespace kvorum::etcd {
 
 struct Context;
 
-// What this member has seen of one tenant, for the metrics.
+// One tenant's activity on this member, for the metrics.
 struct TenantActivity {
   std::string name;
   int64_t calls = 0;

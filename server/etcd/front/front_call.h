@@ -19,7 +19,7 @@
 
 namespace kvorum::etcd {
 
-// What every call of the front has: its tenant, its place in the budget, and the ways to wait for
+// The base of all calls. It has their tenant, their place in the budget, and the ways to wait for
 // the leader. Front ends a call whose tenant or binding goes away, so an unfinished call always
 // finds its tenant in the newest image.
 class FrontCall : public Call, public Task, public std::enable_shared_from_this<FrontCall> {

@@ -88,7 +88,7 @@ class LeaseCall final : public FrontCall {
     return absl::OkStatus();
   }
 
-  // An unknown lease is no error.
+  // An unknown lease is not an error.
   bool FailIfRefused(const v1::LeaseAnswer& answer) {
     if (answer.error() != v1::TENANT_ERROR_NONE &&
         answer.error() != v1::TENANT_ERROR_LEASE_NOT_FOUND) {

@@ -14,7 +14,7 @@ namespace kvorum::etcd {
 // The version of etcd that the listener reports. Clients switch features by it.
 inline constexpr char kServedVersion[] = "3.7.0";
 
-// What this member knows about itself and the cluster. Only Front changes it.
+// This member's view of itself and the cluster. Only Front changes it.
 struct Member {
   FrontConfig config;
   CommittedView view = CommittedView::Of(MetadataImage());

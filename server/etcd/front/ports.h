@@ -70,8 +70,8 @@ struct Voters {
   std::vector<NodeId> ids;
 };
 
-// What the node tells the front. One queue carries them all, so a write's result never arrives
-// before the image that contains it.
+// The messages from the node to the front. One queue carries them all, so a write's result never
+// arrives before the image that contains it.
 using Fact = std::variant<CommittedView, publish::LeaderView, publish::Freshness, Voters,
                           WriteFinished, BarrierFinished>;
 

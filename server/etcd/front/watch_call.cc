@@ -209,7 +209,7 @@ class WatchCall final : public FrontCall {
     Answer(response);
   }
 
-  // Gives the first marked watch its turn. Returns false if the budget has no room for the
+  // Gives the first marked watch its turn. Returns false if the budget cannot hold the
   // response.
   bool SendEvents(Watch& watch, int64_t& budget) {
     const tenants::Keyspace& keys = keyspace();

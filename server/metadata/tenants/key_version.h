@@ -43,7 +43,7 @@ struct KeyRange {
 // them.
 class KeyVersion {
  public:
-  // What a key costs beyond its bytes. It is part of the limits, so it does not follow the layout.
+  // A key's cost beyond its bytes. It is part of the limits, so it does not follow the layout.
   static constexpr int64_t kOverheadBytes = 128;
 
   struct Fields {

@@ -18,7 +18,7 @@ inline constexpr int32_t kMaxChangesPerRevision = 50'000;
 
 // One change of one key. `before` is none for a creation, and `after` for a deletion.
 struct Change {
-  // What a change costs beyond the version that it keeps.
+  // A change's cost beyond the version that it keeps.
   static constexpr int64_t kOverheadBytes = 80;
 
   KeyVersion before;
