@@ -103,7 +103,7 @@ void AddBlockWarnings(const CommandContext& context, const v1::BlockPrincipalReq
   if (context.access == nullptr || context.access->authorization != Authorization::kOn) {
     response.add_warnings(
         "the controllers do not enforce this block, because their setting authorization is not on; "
-        "only a secured Kafka listener refuses a blocked broker");
+        "only the etcd listener and a secured Kafka listener refuse a blocked caller");
   } else if (!principal.starts_with(kUserType)) {
     response.add_warnings("the controllers know only principals that begin with User:");
   } else if (principal != kEveryPrincipal && !HasAllowAcl(acls, principal) &&
