@@ -98,6 +98,9 @@ std::string SummaryText(const v1::BackupSummary& summary) {
              "{} quotas, {} ACLs, {} credentials\n",
              summary.topics(), summary.partitions(), summary.brokers(), summary.entries(),
              summary.configs(), summary.quotas(), summary.acls(), summary.credentials()) +
+         (summary.tenants() == 0 ? ""
+                                 : Format("  tenants      {}, with {} keys\n", summary.tenants(),
+                                          summary.tenant_keys())) +
          (summary.kafka_release().empty()
               ? ""
               : Format("  Kafka        release {}\n", summary.kafka_release())) +

@@ -10,6 +10,7 @@
 #include "server/metadata/metadata_level.h"
 #include "server/metadata/record_codec.h"
 #include "server/metadata/restored_image.h"
+#include "server/metadata/tenants/tenant.h"
 
 namespace kvorum::backup {
 namespace {
@@ -40,6 +41,11 @@ v1::BackupSummary Summarize(const Backup& backup) {
   summary.set_quotas(count(image.quotas().quotas.size()));
   summary.set_acls(count(image.acls().by_id.size()));
   summary.set_credentials(count(image.credentials().credentials.size()));
+  summary.set_tenants(count(image.tenants().by_name.size()));
+  for (const auto& [name, id] : image.tenants().by_name) {
+    summary.set_tenant_keys(summary.tenant_keys() +
+                            count(image.tenants().Find(id)->keyspace.keys().size()));
+  }
   if (image.kafka().is_enabled()) {
     summary.set_kafka_release(
         std::string(KafkaReleaseOf(image.features().LevelOf(kKafkaVersionFeature))));

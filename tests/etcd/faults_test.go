@@ -125,6 +125,7 @@ func TestRestoreJumpsPastLostRevisions(t *testing.T) {
 	ok(client.Put(ctx, "kept", "old", clientv3.WithLease(lease)))(t)
 	backup := filepath.Join(c.Dir, "backup")
 	c.Ctl("backup", "save", backup)
+	requireMatch(t, c.Ctl("backup", "check", backup), `tenants +1, with 1 keys`)
 	events := client.Watch(ctx, "lost", clientv3.WithRev(1))
 	lost := ok(client.Put(ctx, "lost", "value"))(t).Header
 	requireEqual(t, "events before the restore", len((<-events).Events), 1)

@@ -390,6 +390,8 @@ type BackupSummary struct {
 	// Origin.lets_brokers_serve, before any further write.
 	// It is empty for a Kafka cluster, whose restored state depends on Origin.restore_time_s.
 	RestoredStateHash string `protobuf:"bytes,13,opt,name=restored_state_hash,json=restoredStateHash,proto3" json:"restored_state_hash,omitempty"`
+	Tenants           int64  `protobuf:"varint,14,opt,name=tenants,proto3" json:"tenants,omitempty"`
+	TenantKeys        int64  `protobuf:"varint,15,opt,name=tenant_keys,json=tenantKeys,proto3" json:"tenant_keys,omitempty"`      // of all tenants
 	KafkaRelease      string `protobuf:"bytes,20,opt,name=kafka_release,json=kafkaRelease,proto3" json:"kafka_release,omitempty"` // as in DescribeKafkaResponse; empty if Kafka is not enabled
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
@@ -514,6 +516,20 @@ func (x *BackupSummary) GetRestoredStateHash() string {
 		return x.RestoredStateHash
 	}
 	return ""
+}
+
+func (x *BackupSummary) GetTenants() int64 {
+	if x != nil {
+		return x.Tenants
+	}
+	return 0
+}
+
+func (x *BackupSummary) GetTenantKeys() int64 {
+	if x != nil {
+		return x.TenantKeys
+	}
+	return 0
 }
 
 func (x *BackupSummary) GetKafkaRelease() string {
@@ -913,7 +929,7 @@ const file_kvorum_v1_backup_proto_rawDesc = "" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14OUTCOME_CARRIED_OVER\x10\x01\x12\x16\n" +
 	"\x12OUTCOME_IRRELEVANT\x10\x02\x12\x17\n" +
-	"\x13OUTCOME_UNSUPPORTED\x10\x03\"\xb9\x03\n" +
+	"\x13OUTCOME_UNSUPPORTED\x10\x03\"\xf4\x03\n" +
 	"\rBackupSummary\x12)\n" +
 	"\x04head\x18\x01 \x01(\v2\x15.kvorum.v1.BackupHeadR\x04head\x12\x1d\n" +
 	"\n" +
@@ -932,7 +948,10 @@ const file_kvorum_v1_backup_proto_rawDesc = "" +
 	" \x01(\x03R\x06quotas\x12\x12\n" +
 	"\x04acls\x18\v \x01(\x03R\x04acls\x12 \n" +
 	"\vcredentials\x18\f \x01(\x03R\vcredentials\x12.\n" +
-	"\x13restored_state_hash\x18\r \x01(\tR\x11restoredStateHash\x12#\n" +
+	"\x13restored_state_hash\x18\r \x01(\tR\x11restoredStateHash\x12\x18\n" +
+	"\atenants\x18\x0e \x01(\x03R\atenants\x12\x1f\n" +
+	"\vtenant_keys\x18\x0f \x01(\x03R\n" +
+	"tenantKeys\x12#\n" +
 	"\rkafka_release\x18\x14 \x01(\tR\fkafkaRelease\"\x9d\x01\n" +
 	"\x0eBrokerPosition\x12\x1b\n" +
 	"\tbroker_id\x18\x01 \x01(\x05R\bbrokerId\x12\x1d\n" +
