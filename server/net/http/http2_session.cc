@@ -133,6 +133,9 @@ class Http2Session final : public Session {
     KVORUM_CHECK(nghttp2_option_new(&options) == 0, "nghttp2 is out of memory");
     nghttp2_option_set_no_auto_window_update(options, 1);
     nghttp2_option_set_no_closed_streams(options, 1);
+    // nghttp2 would refuse the `:authority` of etcd's client 3.5.0, which is "#initially=[URL]".
+    // OnHeader checks the fields instead.
+    nghttp2_option_set_no_http_messaging(options, 1);
     // One read can add many frames to the queue before wants_input() is checked.
     nghttp2_option_set_max_outbound_ack(options, 4 * kMaxQueuedFrames);
     // Clients cancel each watch with a reset. A reset costs less than the request before it.
@@ -197,6 +200,12 @@ class Http2Session final : public Session {
 
   int OnHeader(const nghttp2_frame* frame, const uint8_t* name, size_t name_size,
                const uint8_t* value, size_t value_size, uint8_t /*flags*/) {
+    if (nghttp2_check_header_name(name, name_size) == 0 ||
+        nghttp2_check_header_value(value, value_size) == 0) {
+      nghttp2_submit_rst_stream(shared_.h2, NGHTTP2_FLAG_NONE, frame->hd.stream_id,
+                                NGHTTP2_PROTOCOL_ERROR);
+      return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+    }
     if (IsRequestHead(*frame) && request_.size() <= context_.limits.head_bytes) {
       request_.Add({reinterpret_cast<const char*>(name), name_size},
                    {reinterpret_cast<const char*>(value), value_size});
