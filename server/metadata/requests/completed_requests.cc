@@ -2,8 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <tuple>
 #include <utility>
 
+#include "google/protobuf/io/coded_stream.h"
+#include "google/protobuf/io/zero_copy_stream_impl_lite.h"
 #include "server/base/check.h"
 #include "server/base/errors.h"
 #include "server/metadata/record_codec.h"
@@ -21,7 +24,15 @@ std::string EncodeError(const absl::Status& error) {
   for (const auto& [name, value] : GetErrorFacts(error)) {
     (*stored.mutable_facts())[name] = value;
   }
-  return stored.SerializeAsString();
+  // By default, the order of a map's entries depends on memory addresses.
+  std::string encoded;
+  {
+    google::protobuf::io::StringOutputStream stream(&encoded);
+    google::protobuf::io::CodedOutputStream output(&stream);
+    output.SetSerializationDeterministic(true);
+    std::ignore = stored.SerializeToCodedStream(&output);
+  }
+  return encoded;
 }
 
 }  // namespace

@@ -46,6 +46,23 @@ TEST_F(CompletedRequestsTest, AnIdIsAUuidOrNothing) {
   }
 }
 
+TEST_F(CompletedRequestsTest, AnErrorWithManyFactsIsAlwaysStoredAsTheSameBytes) {
+  absl::Status error = MakeError(ErrorReason::INVALID_REQUEST, "refused");
+  for (char name = 'a'; name <= 'z'; ++name) {
+    SetErrorFact(error, std::string(1, name), "value");
+  }
+  const RequestIdentity identity = {*Uuid::Parse(kId), 7};
+  const auto encode = [&] {
+    return CompleteRequest(identity, error, {world_.next_offset(), Epoch(1)}, 1'000)
+        .value()
+        .SerializeAsString();
+  };
+  const std::string first = encode();
+  for (int i = 0; i < 100; ++i) {
+    ASSERT_EQ(encode(), first);
+  }
+}
+
 TEST_F(CompletedRequestsTest, TheBodyIsAllButTheIdAndWhatIsWaitedFor) {
   v1::PutEntryRequest request;
   request.set_key("a");
