@@ -241,6 +241,9 @@ const std::set<std::string> kNames = {
     "RemoveConfigRecord.resource_name",
     "RemoveEntryRecord.key",
     "RemoveEntryRecord.namespace",
+    "RemoveTenantRecord.name",
+    "TenantRecord.change",
+    "TenantRecord.name",
     "RemoveTopicRecord.name",
     "RemoveTopicRecord.topic_id",
     "RemoveUserScramCredentialRecord.user",
@@ -357,7 +360,7 @@ TEST_F(CommitSearchTest, NoValueKeyOrSecretIsEverInAnAnswer) {
       request.mutable_page()->set_page_token(page->page().next_page_token());
     } while (!request.page().page_token().empty());
   }
-  EXPECT_THAT(told, SizeIs(14)) << "all kinds but the controllers' own";
+  EXPECT_THAT(told, SizeIs(15)) << "all kinds but the controllers' own";
 }
 
 }  // namespace
