@@ -35,7 +35,8 @@ std::string Scrape(const Cluster& cluster, int index) {
 
 TEST(MonitoringTest, RulesAndDashboardAskForWhatAClusterServes) {
   // With this limit, the broker's one subscription is listed among the largest consumers.
-  Cluster cluster({.run_flags = {"--stream-max-subscriptions=50"}, .is_secure = true});
+  Cluster cluster({.run_flags = {"--stream-max-subscriptions=50", "--etcd-listener=127.0.0.1:0"},
+                   .is_secure = true});
   cluster.StartAll();
   ASSERT_GE(cluster.WaitForLeader(), 0);
   DemoBrokerProcess broker(cluster, 1);
@@ -45,9 +46,13 @@ TEST(MonitoringTest, RulesAndDashboardAskForWhatAClusterServes) {
   ASSERT_EQ(Kvorumctl(cluster, {"topic", "create", "t", "--wait", "applied"}).exit_code, 0);
   ASSERT_EQ(Kvorumctl(cluster, {"topic", "create", "shards", "--exclusive"}).exit_code, 0);
   ASSERT_EQ(Kvorumctl(cluster, {"entry", "put", "--namespace", "app", "k", "v"}).exit_code, 0);
+  ASSERT_EQ(Kvorumctl(cluster, {"tenant", "create", "app", "--principal", "User:app"}).exit_code,
+            0);
   ASSERT_EQ(Kvorumctl(cluster, {"snapshot", "make"}).exit_code, 0);
   ASSERT_TRUE(Eventually([&] {
-    return Contains(Scrape(cluster, cluster.WaitForLeader()), "\nkvorum_service_crashes_total{");
+    const std::string page = Scrape(cluster, cluster.WaitForLeader());
+    return Contains(page, "\nkvorum_service_crashes_total{") &&
+           Contains(page, "\nkvorum_tenant_watches{");
   }));
   ASSERT_NE(Kvorumctl(cluster,
                       {"--tls-directory", cluster.IdentityOf("stranger"), "topic", "delete", "t"})
