@@ -55,6 +55,8 @@ func allRows() (rows []row) {
 		row{"idle-watches", false, (*trial).idleWatches},
 		row{"failover", false, (*trial).failover},
 		row{"memory", false, (*trial).memory},
+		row{"many-keys", false, func(t *trial) []metric { return t.growth(false) }},
+		row{"long-history", false, func(t *trial) []metric { return t.growth(true) }},
 		row{"upkeep", false, (*trial).upkeep},
 		row{"neighbour", false, (*trial).neighbour})
 }

@@ -38,6 +38,16 @@ func (t *trial) put(int) error {
 
 func (t *trial) puts(callers int) []metric { return t.load(callers, t.put, nil).metrics() }
 
+// putAll writes the keys from start to before end in one transaction.
+func (t *trial) putAll(start, end, size int) {
+	var ops []clientv3.Op
+	for i := start; i < end; i++ {
+		ops = append(ops, clientv3.OpPut(keyOf(i), valueOf(size)))
+	}
+	_, err := t.client.Txn(t.ctx).Then(ops...).Commit()
+	cluster.Must(t, err)
+}
+
 // fill creates the first keys, in transactions of 100.
 func (t *trial) fill(count, size int) {
 	var next atomic.Int64
@@ -45,12 +55,7 @@ func (t *trial) fill(count, size int) {
 	for range 4 {
 		writers.Go(func() {
 			for start := int(next.Add(100)) - 100; start < count; start = int(next.Add(100)) - 100 {
-				var ops []clientv3.Op
-				for i := start; i < min(start+100, count); i++ {
-					ops = append(ops, clientv3.OpPut(keyOf(i), valueOf(size)))
-				}
-				_, err := t.client.Txn(t.ctx).Then(ops...).Commit()
-				cluster.Must(t, err)
+				t.putAll(start, min(start+100, count), size)
 			}
 		})
 	}
