@@ -1,0 +1,70 @@
+// The part of Node that receives the requests and responses of other controllers.
+#include <utility>
+
+#include "server/base/errors.h"
+#include "server/base/mutants.h"
+#include "server/node/node.h"
+
+namespace kvorum {
+
+void Node::HandleRaftRequest(Now now, raft::RaftRequest request,
+                             std::function<void(raft::RaftResponse)> done) {
+  if (executor_.failed()) {
+    return;
+  }
+  const raft::RequestHeader& header = HeaderOf(request);
+  // As in Raft, a request addressed to another replica changes nothing.
+  bool is_for_us =
+      header.generation == config_.raft.generation &&
+      (header.receiver == config_.raft.self || header.receiver.node_id == raft::kAnyNode);
+  KVORUM_MUTANT(HintsOverheard, is_for_us = true);
+  if (header.cluster_id == config_.raft.cluster_id && is_for_us && core_.IsOfKnownProcess(header)) {
+    peers_.Learn(header.sender.node_id, header.sender, header, core_.voters());
+    if (const auto* fetch = std::get_if<raft::FetchRequest>(&request)) {
+      if (core_.voters().Contains(header.sender)) {
+        disk_space_.NoteVoter(header.sender, fetch->disk != raft::DiskState::kNoRoom);
+      }
+      peers_.NoteLoading(header.sender, fetch->is_loading);
+      peers_.NoteProfile(header.sender, fetch->kafka_profile, core_.voters());
+      MaybePromote(now, *fetch);
+    }
+  }
+  const raft::RequestToken token =
+      executor_.AddRequest(freshness_.InformSuperseded(header, std::move(done)));
+  Step(now, raft::RequestReceived{token, std::move(request)});
+}
+
+void Node::HandleRaftResponse(Now now, NodeId from, raft::CorrelationId id,
+                              raft::RaftResponse response) {
+  peers_.Learn(from, std::nullopt, HeaderOf(response), core_.voters());
+  freshness_.OnResponse(now.now, response);
+  if (const auto* fetch = std::get_if<raft::FetchResponse>(&response);
+      fetch != nullptr && !catch_up_end_.has_value()) {
+    catch_up_end_ = fetch->high_watermark;
+  }
+  raft::ResponseReceived answer{from, id, std::move(response)};
+  if (!held_answers_.Take(now.now, disk_space_.LogCapacity(snapshots_.is_making()), answer)) {
+    Step(now, std::move(answer));
+  }
+}
+
+void Node::HandleSendFailure(Now now, NodeId to, raft::CorrelationId id,
+                             raft::SendFailure failure) {
+  Step(now, raft::RequestFailed{to, id, failure});
+}
+
+void Node::HandleReadBarrier(Now now, const v1::ReadBarrierRequest& request,
+                             Done<v1::ReadBarrierResponse> done) {
+  requests_.renewals().AnswerBarrier(now, request, std::move(done));
+}
+
+void Node::HandleForwardWrites(Now now, const v1::ForwardWritesRequest& request,
+                               Done<v1::ForwardWritesResponse> done) {
+  if (read_offsets_.IsForThisReplica(request.header())) {
+    forwarder_.Execute(now, request, std::move(done));
+  } else {
+    done(MakeError(ErrorReason::INVALID_VOTER_KEY, "the batch is for another replica"));
+  }
+}
+
+}  // namespace kvorum
