@@ -31,9 +31,10 @@ constexpr int kMaxCommits = 30;            // of each of these
 // Frequent automatic writes must not displace rare changes by operators from the list.
 constexpr std::array kOften = {v1::THING_KIND_ENTRY, v1::THING_KIND_PARTITION};
 constexpr std::array kSeldom = {
-    v1::THING_KIND_TOPIC,   v1::THING_KIND_BROKER, v1::THING_KIND_CONFIG,     v1::THING_KIND_QUOTA,
-    v1::THING_KIND_ACL,     v1::THING_KIND_BLOCK,  v1::THING_KIND_CREDENTIAL, v1::THING_KIND_VOTERS,
-    v1::THING_KIND_FEATURE, v1::THING_KIND_LEADER, v1::THING_KIND_POLICY,     v1::THING_KIND_TENANT};
+    v1::THING_KIND_TOPIC,      v1::THING_KIND_BROKER, v1::THING_KIND_CONFIG,
+    v1::THING_KIND_QUOTA,      v1::THING_KIND_ACL,    v1::THING_KIND_BLOCK,
+    v1::THING_KIND_CREDENTIAL, v1::THING_KIND_VOTERS, v1::THING_KIND_FEATURE,
+    v1::THING_KIND_LEADER,     v1::THING_KIND_POLICY, v1::THING_KIND_TENANT};
 constexpr int kMaxChanges = 5;  // per commit
 constexpr int kMaxObservers = 32;
 constexpr size_t kMaxTextBytes = 300;

@@ -37,13 +37,15 @@ OXLINT = "oxlint@1.100.0"
 # clang-tidy spends most of its time on shared headers, so it checks each of these groups of folders as one unit. A file
 # belongs to the first group that has it. File-local names must be unique within a group and namespace.
 CPP_UNITS = (
-    "server/metadata", "server/kafka", "server/etcd", "server/controller server/shards", "client/cli", "client/common client/flags",
+    "server/metadata", "server/kafka", "server/etcd", "server/controller server/shards", "client/cli",
+    "client/common client/flags",
     "server/rpc server/net server/security server/observability",
     "server/node server/publish server/raft server/runtime server/identity",
     "server/admin server/faults server/backup server/base storage", "server", "client deploy",
-    "tests/sim tests/protocol", "tests/unit/metadata tests/unit/controller tests/unit/shards",
+    "tests/sim tests/protocol", "tests/unit/metadata tests/unit/controller tests/unit/shards tests/unit/tenants",
     "tests/unit/node tests/unit/publish tests/unit/kafka tests/unit/take_over tests/unit/balance",
-    "tests/unit/client tests/unit/text tests/unit/tls tests/unit/health", "tests/unit",
+    "tests/unit/client tests/unit/text tests/unit/tls tests/unit/health", "tests/unit/gateway tests/unit/etcd_snapshot",
+    "tests/unit",
     "tests/integration tests/locks tests/support tests/storage", "tests/bench tests/fuzz tests/kafka tests/store",
     "tests")
 MAX_FILE_LINES = 500

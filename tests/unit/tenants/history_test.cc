@@ -28,7 +28,7 @@ class HistoryTest : public TenantWorld, public ::testing::WithParamInterface<uin
   using Row = std::tuple<std::string, std::string, Revision, Revision>;
 
   std::string AnyKey() {
-    static const std::string kAlphabet("\0ab\xff", 4);
+    constexpr std::string_view kAlphabet("\0ab\xff", 4);
     std::string key;
     for (int64_t size = random_.Between(1, 2); size > 0; --size) {
       key += kAlphabet[random_.Below(kAlphabet.size())];
