@@ -141,7 +141,7 @@ bool ReadOffsets::SendBarrier(v1::ReadBarrierRequest request, BarrierDone done) 
   return ports_.transport.SendReadBarrier(
       *leader, std::move(request),
       [this, done = std::move(done)](absl::StatusOr<v1::ReadBarrierResponse> response) {
-        ports_.host.Post(
+        ports_.host.RunOrPost(
             [done, response = std::move(response)](Now later) { done(later, response); });
       });
 }
