@@ -6,6 +6,20 @@
 #include "server/base/check.h"
 
 namespace kvorum {
+namespace {
+
+std::optional<raft::AskingFollower> AskingFollowerOf(const v1::ReadBarrierRequest& request) {
+  const v1::RaftRequestHeader& header = request.header();
+  const std::optional<Uuid> directory_id = Uuid::FromBytes(header.sender().directory_id());
+  if (request.follower_epoch() == 0 || !directory_id.has_value()) {
+    return std::nullopt;
+  }
+  return raft::AskingFollower{.key = {NodeId(header.sender().node_id()), *directory_id},
+                              .start = header.start(),
+                              .epoch = Epoch(request.follower_epoch())};
+}
+
+}  // namespace
 
 bool ReadOffsets::IsForThisReplica(const v1::RaftRequestHeader& header) const {
   const raft::RaftConfig& config = ports_.config;
@@ -29,7 +43,8 @@ void ReadOffsets::Find(Now now, Done done) {
 
 // --- on the leader ---
 
-void ReadOffsets::ConfirmLeadership(Now now, Done done) {
+void ReadOffsets::ConfirmLeadership(Now now, Done done,
+                                    std::optional<raft::AskingFollower> follower) {
   if (absl::Status status = ports_.serving_state.CheckServes(); !status.ok()) {
     done(now, std::move(status));
     return;
@@ -40,7 +55,7 @@ void ReadOffsets::ConfirmLeadership(Now now, Done done) {
   }
   ++last_token_;
   confirming_.emplace(last_token_, std::move(done));
-  ports_.step_raft(now, raft::ConfirmLeadership{last_token_});
+  ports_.step_raft(now, raft::ConfirmLeadership{last_token_, follower});
 }
 
 void ReadOffsets::OnEndOfTurn(Now now) {
@@ -87,13 +102,14 @@ void ReadOffsets::AnswerBarrier(Now now, const v1::ReadBarrierRequest& request,
            Offset(-1));
     return;
   }
-  ConfirmLeadership(now, [answer](Now confirmed, absl::StatusOr<Offset> read_offset) {
+  const auto on_confirmed = [answer](Now confirmed, absl::StatusOr<Offset> read_offset) {
     if (read_offset.ok()) {
       answer(confirmed, v1::RAFT_ERROR_NONE, *read_offset);
     } else {
       answer(confirmed, v1::RAFT_ERROR_NOT_LEADER_OR_FOLLOWER, Offset(-1));
     }
-  });
+  };
+  ConfirmLeadership(now, on_confirmed, AskingFollowerOf(request));
 }
 
 // --- on a follower ---
@@ -102,8 +118,13 @@ void ReadOffsets::MaybeSendBarrier(Now now) {
   if (is_barrier_in_flight_ || before_barrier_.empty()) {
     return;
   }
-  is_barrier_in_flight_ =
-      SendBarrier({}, [this](Now later, const auto& response) { OnBarrier(later, response); });
+  v1::ReadBarrierRequest request;
+  if (ports_.core.hears_leader() && !ports_.core.is_quarantined()) {
+    request.set_follower_epoch(ports_.core.epoch().value());
+    request.mutable_header()->set_start(ports_.config.start);
+  }
+  is_barrier_in_flight_ = SendBarrier(
+      std::move(request), [this](Now later, const auto& response) { OnBarrier(later, response); });
   // Later reads wait for the next barrier, because this one can be answered before they arrive.
   std::vector<Done> waiting = std::exchange(before_barrier_, {});
   if (is_barrier_in_flight_) {

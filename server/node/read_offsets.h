@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -39,7 +40,7 @@ class ReadOffsets {
   // Finds the read offset. Works on any node.
   void Find(Now now, Done done);
   // Confirms that this node is the leader, and passes the committed end to `done`.
-  void ConfirmLeadership(Now now, Done done);
+  void ConfirmLeadership(Now now, Done done, std::optional<raft::AskingFollower> follower = {});
   // Confirms the leadership once for all callers of this turn.
   void ConfirmAtEndOfTurn(std::function<void(const absl::Status&)> done) {
     of_turn_.push_back(std::move(done));

@@ -67,10 +67,18 @@ struct WriteDone {
   WriteId id;
 };
 
-// A linearizable read: answered by one ReadConfirmed, when a majority has echoed a round that began
-// after this event, and a record of the own epoch is committed (raft rule C6).
+// A follower that asks for reads. It followed this node in `epoch` after those reads had begun.
+struct AskingFollower {
+  ReplicaKey key;
+  uint64_t start = 0;  // identifies its process
+  Epoch epoch;
+};
+
+// A linearizable read: answered by one ReadConfirmed, when a majority has confirmed the leadership
+// and a record of the own epoch is committed (raft rules C6 and C7).
 struct ConfirmLeadership {
   ReadToken token;
+  std::optional<AskingFollower> follower = {};
 };
 
 enum class VoterChangeKind { kAdd, kRemove, kUpdate };

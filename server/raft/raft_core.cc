@@ -51,7 +51,7 @@ void Handle(RaftState& state, Event event) {
                         [&](const RequestFailed& e) { OnRequestFailed(state, e); },
                         [&](const AppendRecords& e) { OnAppendRecords(state, e); },
                         [&](const WriteDone& e) { OnWriteDone(state, e.id); },
-                        [&](const ConfirmLeadership& e) { OnConfirmLeadership(state, e.token); },
+                        [&](const ConfirmLeadership& e) { OnConfirmLeadership(state, e); },
                         [&](const BeginShutdown&) { OnBeginShutdown(state); },
                         [&](const SnapshotChunkStored& e) { OnSnapshotChunkStored(state, e); },
                         [&](const SnapshotFrozen& e) { OnSnapshotFrozen(state, e); },

@@ -4,6 +4,7 @@
 
 #include "server/base/mutants.h"
 #include "server/raft/fetch_answer.h"
+#include "server/raft/voter_process.h"
 
 namespace kvorum::raft {
 namespace {
@@ -24,6 +25,18 @@ uint64_t MajorityRound(const RaftState& state, const Leader& leader) {
   });
 }
 
+// Returns true if `follower` and this leader are a majority in this epoch (raft rule C7).
+bool IsMajorityWith(const RaftState& state, const AskingFollower& follower) {
+  const VoterSet& voters = Voters(state);
+  bool is_few = voters.majority() <= 2;
+  KVORUM_MUTANT(TwoConfirmAnyQuorum, is_few = true);
+  bool is_in_epoch = follower.epoch == state.epoch;
+  KVORUM_MUTANT(FollowerOfAnyEpochConfirms, is_in_epoch = true);
+  return is_few && is_in_epoch && follower.key != state.config.self &&
+         voters.Contains(state.config.self) && voters.Contains(follower.key) &&
+         IsAcceptedProcess(state, follower.key, follower.start);
+}
+
 // Reads that come while a round is under way share the next one, so rounds batch by themselves.
 void MaybeBeginRound(RaftState& state, Leader& leader) {
   const bool is_wanted = !leader.reads.empty() && leader.reads.back().round > state.round;
@@ -40,10 +53,16 @@ void BeginRound(RaftState& state) {
   WakeFetches(state, [&](const WaitingFetch& fetch) { return NeedsRound(state, fetch); });
 }
 
-void OnConfirmLeadership(RaftState& state, ReadToken token) {
+void OnConfirmLeadership(RaftState& state, const ConfirmLeadership& event) {
+  const ReadToken token = event.token;
   auto* leader = std::get_if<Leader>(&state.role);
   if (leader == nullptr || leader->reads.size() >= state.config.max_waiting_reads) {
     Answer(state, token, std::nullopt);
+    return;
+  }
+  if (leader->high_watermark.has_value() && event.follower.has_value() &&
+      IsMajorityWith(state, *event.follower)) {
+    Answer(state, token, leader->high_watermark);
     return;
   }
   WaitingRead read{.token = token, .round = state.round + 1};

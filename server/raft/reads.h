@@ -1,5 +1,6 @@
 #pragma once
 
+#include "server/raft/events.h"
 #include "server/raft/raft_state.h"
 
 namespace kvorum::raft {
@@ -7,7 +8,7 @@ namespace kvorum::raft {
 // Linearizable reads without log records (Raft §8; thesis §6.4): a majority echoes a round number
 // that was given out after the read arrived, so no other leader had been elected by then.
 
-void OnConfirmLeadership(RaftState& state, ReadToken token);
+void OnConfirmLeadership(RaftState& state, const ConfirmLeadership& event);
 
 // Gives out the next round: who echoes it was alive after this moment. REQUIRES: Leader.
 void BeginRound(RaftState& state);

@@ -249,6 +249,12 @@ bool IsOfKnownProcess(const RaftState& state, const RequestHeader& header) {
                                                       !Voters(state).Contains(header.sender)));
 }
 
+bool IsAcceptedProcess(const RaftState& state, const ReplicaKey& voter, uint64_t start) {
+  const VoterProcess* known = FindProcess(state, voter);
+  return known != nullptr && start != 0 && known->start == start && !known->is_unjudged &&
+         !known->is_put_back;
+}
+
 void NoteAnswer(RaftState& state, NodeId from, CorrelationId id, const ResponseHeader& header) {
   const std::optional<ReplicaKey> voter = VoterAt(state, from);
   const bool is_another_replica = header.error == RaftError::kInvalidVoterKey ||

@@ -18,6 +18,8 @@ namespace kvorum::raft {
 RaftError CheckProcess(RaftState& state, const RaftRequest& request, Epoch epoch);
 // Returns false if a different process is accepted as the sender.
 bool IsOfKnownProcess(const RaftState& state, const RequestHeader& header);
+// Returns true only if the process `start` has been checked and counts as `voter`.
+bool IsAcceptedProcess(const RaftState& state, const ReplicaKey& voter, uint64_t start);
 
 // Records that `from` answered request `id`, from either the accepted process or another one at its
 // address.

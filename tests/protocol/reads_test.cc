@@ -154,6 +154,66 @@ TEST(ReadsTest, RoundsGrowAcrossLeadershipsOfAProcess) {
   EXPECT_THAT(node.TakeReads(), SizeIs(1));
 }
 
+// A leader whose followers have fetched, each as the process whose start is its id.
+TestNode LeaderOfProcesses(int size, bool is_committed = true) {
+  TestNode node(1, VotersUpTo(size));
+  node.WinElection();
+  for (int peer = 2; peer <= size; ++peer) {
+    FetchRequest fetch = node.FetchFrom(peer);
+    fetch.header.start = peer;
+    if (!is_committed) {
+      fetch.fetch_offset = Offset(0);
+      fetch.last_fetched_epoch = Epoch(0);
+    }
+    node.Receive(fetch);
+  }
+  return node;
+}
+
+AskingFollower FollowerOf(const TestNode& node, int peer) {
+  return {.key = node.FetchFrom(peer).header.sender,
+          .start = static_cast<uint64_t>(peer),
+          .epoch = node.epoch()};
+}
+
+std::vector<ReadConfirmed> AskFor(TestNode& node, const AskingFollower& follower) {
+  node.Step(ConfirmLeadership{.token = ReadToken(1), .follower = follower});
+  return node.TakeReads();
+}
+
+TEST(ReadsTest, AskingFollowerAndLeaderOfThreeConfirmWithoutARound) {
+  TestNode node = LeaderOfProcesses(3);
+  const uint64_t round = node.core().state().round;
+  const auto reads = AskFor(node, FollowerOf(node, 2));
+  ASSERT_THAT(reads, SizeIs(1));
+  EXPECT_TRUE(reads[0].confirmed);
+  EXPECT_EQ(reads[0].read_offset, Offset(2));
+  EXPECT_EQ(node.core().state().round, round);
+}
+
+TEST(ReadsTest, AskingFollowerIsNoMajorityOfFour) {
+  TestNode node = LeaderOfProcesses(4);
+  EXPECT_THAT(AskFor(node, FollowerOf(node, 2)), IsEmpty());
+}
+
+TEST(ReadsTest, AskingFollowerWaitsForTheEpochsFirstCommit) {
+  TestNode node = LeaderOfProcesses(3, /*is_committed=*/false);
+  EXPECT_THAT(AskFor(node, FollowerOf(node, 2)), IsEmpty());
+}
+
+TEST(ReadsTest, AskingFollowerMustBeAVotersProcessInThisEpoch) {
+  TestNode node = LeaderOfProcesses(3);
+  std::vector<AskingFollower> others(5, FollowerOf(node, 2));
+  others[0].epoch = Epoch(node.epoch().value() + 1);
+  others[1].start = 77;
+  others[2].start = 0;
+  others[3] = FollowerOf(node, 9);
+  others[4] = FollowerOf(node, 1);
+  for (const AskingFollower& other : others) {
+    EXPECT_THAT(AskFor(node, other), IsEmpty()) << &other - others.data();
+  }
+}
+
 TEST(ReadsTest, DeposedLeaderThatDoesNotKnowItConfirmsNothing) {
   TestCluster cluster(3);
   const int old = cluster.RunUntilLeader().value();

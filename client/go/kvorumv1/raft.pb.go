@@ -453,10 +453,13 @@ func (x *RaftResponseHeader) GetOtherGeneration() bool {
 }
 
 type ReadBarrierRequest struct {
-	state         protoimpl.MessageState      `protogen:"open.v1"`
-	Header        *RaftRequestHeader          `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
-	Renewal       *ReadBarrierRequest_Renewal `protobuf:"bytes,2,opt,name=renewal,proto3" json:"renewal,omitempty"` // absent for reads
-	Leases        []*LeaseQuery               `protobuf:"bytes,3,rep,name=leases,proto3" json:"leases,omitempty"`
+	state   protoimpl.MessageState      `protogen:"open.v1"`
+	Header  *RaftRequestHeader          `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	Renewal *ReadBarrierRequest_Renewal `protobuf:"bytes,2,opt,name=renewal,proto3" json:"renewal,omitempty"` // absent for reads
+	Leases  []*LeaseQuery               `protobuf:"bytes,3,rep,name=leases,proto3" json:"leases,omitempty"`
+	// The epoch in which the sender follows the receiver. If it is set, the request itself counts as
+	// the sender's confirmation of the leadership. It is 0 with renewals, and in earlier releases.
+	FollowerEpoch int32 `protobuf:"varint,4,opt,name=follower_epoch,json=followerEpoch,proto3" json:"follower_epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -510,6 +513,13 @@ func (x *ReadBarrierRequest) GetLeases() []*LeaseQuery {
 		return x.Leases
 	}
 	return nil
+}
+
+func (x *ReadBarrierRequest) GetFollowerEpoch() int32 {
+	if x != nil {
+		return x.FollowerEpoch
+	}
+	return 0
 }
 
 type ReadBarrierResponse struct {
@@ -1903,11 +1913,12 @@ const file_kvorum_v1_raft_proto_rawDesc = "" +
 	" \x01(\x05R\x10minMetadataLevel\x12,\n" +
 	"\x12max_metadata_level\x18\v \x01(\x05R\x10maxMetadataLevel\x12:\n" +
 	"\x0ekafka_endpoint\x18\f \x01(\v2\x13.kvorum.v1.EndpointR\rkafkaEndpoint\x12)\n" +
-	"\x10other_generation\x18\r \x01(\bR\x0fotherGeneration\"\xc6\x02\n" +
+	"\x10other_generation\x18\r \x01(\bR\x0fotherGeneration\"\xed\x02\n" +
 	"\x12ReadBarrierRequest\x124\n" +
 	"\x06header\x18\x01 \x01(\v2\x1c.kvorum.v1.RaftRequestHeaderR\x06header\x12?\n" +
 	"\arenewal\x18\x02 \x01(\v2%.kvorum.v1.ReadBarrierRequest.RenewalR\arenewal\x12-\n" +
-	"\x06leases\x18\x03 \x03(\v2\x15.kvorum.v1.LeaseQueryR\x06leases\x1a\x89\x01\n" +
+	"\x06leases\x18\x03 \x03(\v2\x15.kvorum.v1.LeaseQueryR\x06leases\x12%\n" +
+	"\x0efollower_epoch\x18\x04 \x01(\x05R\rfollowerEpoch\x1a\x89\x01\n" +
 	"\aRenewal\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\x01 \x01(\tR\tsessionId\x12\x1c\n" +

@@ -48,7 +48,7 @@ type RaftServiceClient interface {
 	// (KIP-630).
 	FetchSnapshot(ctx context.Context, in *FetchSnapshotRequest, opts ...grpc.CallOption) (*FetchSnapshotResponse, error)
 	// Returns the offset that a linearizable read on another node must reflect. This is the committed
-	// end, confirmed by a majority in a round that began after the request arrived.
+	// end, confirmed by a majority after the request was sent.
 	ReadBarrier(ctx context.Context, in *ReadBarrierRequest, opts ...grpc.CallOption) (*ReadBarrierResponse, error)
 	// Executes writes that reached the sender's etcd listener. The leader executes a batch at most
 	// once, so the sender repeats it unchanged after any failure.
@@ -177,7 +177,7 @@ type RaftServiceServer interface {
 	// (KIP-630).
 	FetchSnapshot(context.Context, *FetchSnapshotRequest) (*FetchSnapshotResponse, error)
 	// Returns the offset that a linearizable read on another node must reflect. This is the committed
-	// end, confirmed by a majority in a round that began after the request arrived.
+	// end, confirmed by a majority after the request was sent.
 	ReadBarrier(context.Context, *ReadBarrierRequest) (*ReadBarrierResponse, error)
 	// Executes writes that reached the sender's etcd listener. The leader executes a batch at most
 	// once, so the sender repeats it unchanged after any failure.
