@@ -105,6 +105,12 @@ class Methods:
     list_policies = Method(v1.ListPoliciesRequest, v1.ListPoliciesResponse)
     check_policies = Method(v1.CheckPoliciesRequest, v1.CheckPoliciesResponse)
 
+    create_tenant = Method(v1.CreateTenantRequest, v1.CreateTenantResponse)
+    alter_tenant = Method(v1.AlterTenantRequest, v1.AlterTenantResponse)
+    delete_tenant = Method(v1.DeleteTenantRequest, v1.DeleteTenantResponse)
+    import_tenant = Method(v1.ImportTenantRequest, v1.ImportTenantResponse)
+    list_tenants = Method(v1.ListTenantsRequest, v1.ListTenantsResponse)
+
     alter_user_scram_credentials = Method(v1.AlterUserScramCredentialsRequest, v1.AlterUserScramCredentialsResponse)
     describe_user_scram_credentials = Method(
         v1.DescribeUserScramCredentialsRequest, v1.DescribeUserScramCredentialsResponse)
