@@ -174,6 +174,7 @@ class Node {
   void MaybeActivate(Now now);
   void MaybeFinishDraining(Now now);
   void PublishLeader();
+  void NoteWaitingFollower(Now now, const v1::RaftRequestHeader& header);
   void MaybePromote(Now now, const raft::FetchRequest& fetch);
   void MaybeRemoveRetiredVoter(Now now);
 

@@ -56,14 +56,22 @@ void Node::HandleSendFailure(Now now, NodeId to, raft::CorrelationId id,
 void Node::HandleReadBarrier(Now now, const v1::ReadBarrierRequest& request,
                              Done<v1::ReadBarrierResponse> done) {
   requests_.renewals().AnswerBarrier(now, request, std::move(done));
+  NoteWaitingFollower(now, request.header());
 }
 
 void Node::HandleForwardWrites(Now now, const v1::ForwardWritesRequest& request,
                                Done<v1::ForwardWritesResponse> done) {
   if (read_offsets_.IsForThisReplica(request.header())) {
     forwarder_.Execute(now, request, std::move(done));
+    NoteWaitingFollower(now, request.header());
   } else {
     done(MakeError(ErrorReason::INVALID_VOTER_KEY, "the batch is for another replica"));
+  }
+}
+
+void Node::NoteWaitingFollower(Now now, const v1::RaftRequestHeader& header) {
+  if (const std::optional<ReplicaKey> sender = SenderKeyOf(header)) {
+    Step(now, raft::FollowerWaits{*sender});
   }
 }
 

@@ -9,17 +9,22 @@ namespace kvorum {
 namespace {
 
 std::optional<raft::AskingFollower> AskingFollowerOf(const v1::ReadBarrierRequest& request) {
-  const v1::RaftRequestHeader& header = request.header();
-  const std::optional<Uuid> directory_id = Uuid::FromBytes(header.sender().directory_id());
-  if (request.follower_epoch() == 0 || !directory_id.has_value()) {
+  const std::optional<ReplicaKey> sender = SenderKeyOf(request.header());
+  if (request.follower_epoch() == 0 || !sender.has_value()) {
     return std::nullopt;
   }
-  return raft::AskingFollower{.key = {NodeId(header.sender().node_id()), *directory_id},
-                              .start = header.start(),
-                              .epoch = Epoch(request.follower_epoch())};
+  return raft::AskingFollower{*sender, request.header().start(), Epoch(request.follower_epoch())};
 }
 
 }  // namespace
+
+std::optional<ReplicaKey> SenderKeyOf(const v1::RaftRequestHeader& header) {
+  const std::optional<Uuid> directory_id = Uuid::FromBytes(header.sender().directory_id());
+  if (!directory_id.has_value()) {
+    return std::nullopt;
+  }
+  return ReplicaKey{NodeId(header.sender().node_id()), *directory_id};
+}
 
 bool ReadOffsets::IsForThisReplica(const v1::RaftRequestHeader& header) const {
   const raft::RaftConfig& config = ports_.config;

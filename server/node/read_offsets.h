@@ -18,6 +18,9 @@
 
 namespace kvorum {
 
+// Returns nullopt if the sender's directory id is malformed.
+std::optional<ReplicaKey> SenderKeyOf(const v1::RaftRequestHeader& header);
+
 // Finds the offset that a linearizable read must reflect (Raft thesis, 6.4). The leader confirms
 // its leadership with a majority. A follower sends the leader a read barrier, one at a time, which
 // covers all reads that arrived before it was sent. Owned by Node; loop thread only. Every `done`

@@ -81,6 +81,12 @@ struct ConfirmLeadership {
   std::optional<AskingFollower> follower = {};
 };
 
+// A client of this follower waits until it knows the log's present end to be committed (raft rule
+// F10). Only a leader acts on it.
+struct FollowerWaits {
+  ReplicaKey follower;
+};
+
 enum class VoterChangeKind { kAdd, kRemove, kUpdate };
 
 // A change of the voter set by one replica (KIP-853). Answered by one QuorumChangeDone: with an
@@ -132,7 +138,7 @@ struct MoveLogStart {
 
 using Event =
     std::variant<TimerFired, RequestReceived, ResponseReceived, RequestFailed, AppendRecords,
-                 WriteDone, ConfirmLeadership, BeginShutdown, SnapshotChunkStored, SnapshotFrozen,
-                 SnapshotTaken, MoveLogStart, ChangeVoters, TransferLeadership>;
+                 WriteDone, ConfirmLeadership, FollowerWaits, BeginShutdown, SnapshotChunkStored,
+                 SnapshotFrozen, SnapshotTaken, MoveLogStart, ChangeVoters, TransferLeadership>;
 
 }  // namespace kvorum::raft

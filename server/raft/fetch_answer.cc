@@ -79,9 +79,10 @@ void AnswerOrPark(RaftState& state, RequestToken token, const FetchRequest& requ
   const ReplicaKey& replica = request.header.sender;
   const Duration max_wait = std::min<Duration>(std::chrono::milliseconds(request.max_wait_ms),
                                                state.config.fetch_max_wait);
-  const TimePoint news_due = IsBehindHighWatermark(state, request.high_watermark)
-                                 ? CommitNewsDue(std::get<Leader>(state.role))
-                                 : kNever;
+  const TimePoint news_due =
+      IsBehindHighWatermark(state, request.high_watermark)
+          ? CommitNewsDue(std::get<Leader>(state.role), replica, request.high_watermark)
+          : kNever;
   const WaitingFetch fetch{
       .token = token,
       .replica = replica,

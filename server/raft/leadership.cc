@@ -111,11 +111,33 @@ void NotePace(const RaftState& state, Leader& leader) {
   }
 }
 
+// Answers the waiting fetches for which the high watermark is news that is due.
+void SendCommitNews(RaftState& state, const Leader& leader) {
+  WakeFetches(state, [&](const WaitingFetch& fetch) {
+    return fetch.high_watermark < leader.high_watermark &&
+           CommitNewsDue(leader, fetch.replica, fetch.high_watermark) <= state.now.now;
+  });
+}
+
 }  // namespace
 
-TimePoint CommitNewsDue(const Leader& leader) {
-  return leader.committed_at +
-         (leader.prompt_appends == kBusyAppends ? kCommitNewsDelay : Duration::zero());
+TimePoint CommitNewsDue(const Leader& leader, const ReplicaKey& replica,
+                        std::optional<Offset> its_high_watermark) {
+  if (leader.prompt_appends < kBusyAppends) {
+    return leader.committed_at;
+  }
+  const auto it = leader.progress.find(replica);
+  const bool is_awaited = it != leader.progress.end() &&
+                          its_high_watermark.value_or(Offset(0)) < it->second.awaited_end();
+  return leader.committed_at + (is_awaited ? Duration::zero() : kCommitNewsDelay);
+}
+
+void OnFollowerWaits(RaftState& state, const ReplicaKey& follower) {
+  auto* leader = std::get_if<Leader>(&state.role);
+  if (leader != nullptr && leader->progress.contains(follower)) {
+    leader->progress.at(follower).set_awaited_end(state.log.end());
+    SendCommitNews(state, *leader);
+  }
 }
 
 void OnAppendRecords(RaftState& state, const AppendRecords& event) {
@@ -155,12 +177,10 @@ void MaybeAdvanceHighWatermark(RaftState& state) {
   state.log.Prune(reached);
   Trace(state, RaftTraceKind::kHighWatermark, {.offset = reached});
   // Else a commit is learned with the next append or long poll only (KAFKA-13959, KIP-1166).
-  TimePoint due = CommitNewsDue(leader);
-  KVORUM_MUTANT(R22, due = kNever);
-  if (due > state.now.now) {
-    state.waiting_fetches.AnswerBy(due);
-  } else {
-    WakeFetches(state, [&](const WaitingFetch& fetch) { return fetch.high_watermark < reached; });
+  KVORUM_MUTANT(R22, return MaybeConfirmReads(state));
+  SendCommitNews(state, leader);
+  if (leader.prompt_appends == kBusyAppends) {
+    state.waiting_fetches.AnswerBy(state.now.now + kCommitNewsDelay);
   }
   MaybeConfirmReads(state);
 }

@@ -15,7 +15,10 @@ void OnAppendRecords(RaftState& state, const AppendRecords& event);
 void MaybeAdvanceHighWatermark(RaftState& state);
 
 // When a fetch is answered whose only news is the high watermark (raft rule F10).
-TimePoint CommitNewsDue(const Leader& leader);
+TimePoint CommitNewsDue(const Leader& leader, const ReplicaKey& replica,
+                        std::optional<Offset> its_high_watermark);
+
+void OnFollowerWaits(RaftState& state, const ReplicaKey& follower);
 
 // Returns the latest time since which a majority of the voters has contacted `leader`, or kNever if
 // the leader is a majority by itself.

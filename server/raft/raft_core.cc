@@ -52,6 +52,7 @@ void Handle(RaftState& state, Event event) {
                         [&](const AppendRecords& e) { OnAppendRecords(state, e); },
                         [&](const WriteDone& e) { OnWriteDone(state, e.id); },
                         [&](const ConfirmLeadership& e) { OnConfirmLeadership(state, e); },
+                        [&](const FollowerWaits& e) { OnFollowerWaits(state, e.follower); },
                         [&](const BeginShutdown&) { OnBeginShutdown(state); },
                         [&](const SnapshotChunkStored& e) { OnSnapshotChunkStored(state, e); },
                         [&](const SnapshotFrozen& e) { OnSnapshotFrozen(state, e); },

@@ -45,6 +45,9 @@ class ReplicaProgress {
   // Last time the replica held all that the leader held (Kafka's lastCaughtUpTimestamp).
   std::optional<TimePoint> last_caught_up() const { return last_caught_up_; }
   uint64_t round() const { return round_; }
+  // The replica's clients wait until it knows this offset to be committed.
+  Offset awaited_end() const { return awaited_end_; }
+  void set_awaited_end(Offset end) { awaited_end_ = end; }
 
  private:
   std::optional<Offset> log_end_offset_;
@@ -55,6 +58,7 @@ class ReplicaProgress {
   Offset leader_end_at_last_fetch_;
   std::optional<SnapshotLease> snapshot_lease_;
   uint64_t round_ = 0;
+  Offset awaited_end_;
   DiskState disk_ = DiskState::kUnknown;
 };
 

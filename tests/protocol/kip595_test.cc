@@ -428,6 +428,28 @@ TEST(Kip595Test, BusyLeaderTellsACommitWithItsNextAppendOrAfterAMillisecond) {
   EXPECT_TRUE(node.TakeReply(commit()).has_value()) << "one wait in vain ends it";
 }
 
+// Raft rule F10.
+TEST(Kip595Test, BusyLeaderTellsACommitAtOnceToAFollowerWhoseClientWaits) {
+  TestNode node(1, VotersUpTo(3));
+  node.WinElection();
+  for (int i = 0; i < 9; ++i) {
+    node.Append("x");
+    node.Receive(node.FetchFrom(2));
+  }
+  const FollowerWaits waits{node.FetchFrom(2).header.sender};
+  node.Append("forwarded");
+  node.Step(waits);
+  const RequestToken of_waiting = node.Receive(node.FetchFrom(2));
+  EXPECT_EQ(std::get<FetchResponse>(node.TakeReply(of_waiting).value()).high_watermark,
+            node.core().log_end_offset());
+
+  node.Append("local");
+  const RequestToken parked = node.Receive(node.FetchFrom(2));
+  ASSERT_FALSE(node.TakeReply(parked).has_value()) << "its client no longer waits";
+  node.Step(waits);
+  EXPECT_TRUE(node.TakeReply(parked).has_value());
+}
+
 // Raft rule C4.
 TEST(Kip595Test, AppendsOfOneTurnLeaveInOneAnswer) {
   TestNode node(1, VotersUpTo(3));
