@@ -13,7 +13,9 @@ namespace {
 constexpr size_t kMaxBatchesInFlight = 4;
 constexpr size_t kMaxForwardedBytes = size_t{4} << 20;  // of one batch
 constexpr int kMaxForwardedWrites = 1'000;              // of one batch
-constexpr size_t kMaxTenantBytesInFlight = size_t{8} << 20;
+// The log is a queue, so other tenants wait behind these bytes. More would not raise the rate,
+// because a follower fetches this much at a time.
+constexpr size_t kMaxTenantBytesInFlight = size_t{1} << 20;
 constexpr Duration kForwardingPause = std::chrono::milliseconds(10);
 
 uint64_t ProcessNumberOf(uint64_t random, const v1::EtcdMemberRecord& member) {
