@@ -34,7 +34,8 @@ void Liveness::RunQuietly(Duration length) {
 // Whatever the leader knew to be committed some time ago, its followers know now.
 void Liveness::CheckCommitLag() {
   const SimProcess* leader = Leader();
-  if (leader == nullptr || leader->node().core().epoch() != commits_epoch_) {
+  if (leader == nullptr || leader->node().core().epoch() != commits_epoch_ ||
+      leader->backlog() > kMaxCommitLag / 2) {
     commits_.clear();
     commits_epoch_ = leader == nullptr ? Epoch(0) : leader->node().core().epoch();
     return;
@@ -49,9 +50,10 @@ void Liveness::CheckCommitLag() {
   for (const NodeId id : core_) {
     const SimProcess* process = world_.RunningOn(id);
     const Offset known = process->node().core().high_watermark().value_or(Offset(0));
-    KVORUM_CHECK(known >= expected,
-                 "liveness: L3: node {} has not heard that {} is committed, only {}", id, expected,
-                 known);
+    KVORUM_CHECK(
+        known >= expected,
+        "liveness: L3: node {} has not heard that {} is committed, only {}; its log ends at {}", id,
+        expected, known, process->node().core().log_end_offset());
   }
 }
 

@@ -77,6 +77,10 @@ class SimProcess : public NodeHost, public NodeObserver, public PeerTransport {
   bool has_failed() const { return failed_; }
   bool is_shutting_down() const { return shutdown_began_.has_value(); }
   bool is_in_turn() const { return in_turn_; }
+  // Returns the longest time that the loop can need for the events in its queue.
+  Duration backlog() const {
+    return world_.options.max_turn_delay * std::ssize(events_) / world_.options.max_turn_events;
+  }
   bool is_paused() const { return paused_until_ > world_.queue.now(); }
   TimePoint paused_until() const { return paused_until_; }
   uint64_t turns() const { return turns_; }
