@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io/fs"
 	"path/filepath"
 	"sync"
@@ -28,9 +29,9 @@ func diskMiB(dir string) (sum float64) {
 func (t *trial) upkeep() (metrics []metric) {
 	const size, callers = 64 << 10, 16
 	var refused atomic.Int64
-	for _, half := range []string{"halfway", "at the end"} {
+	for quarter := 1; quarter <= 4; quarter++ {
 		var left atomic.Int64
-		left.Store(int64(10 * 256 << 20 * *scale / size))
+		left.Store(int64(5 * 256 << 20 * *scale / size))
 		var writers sync.WaitGroup
 		for range callers {
 			writers.Go(func() {
@@ -41,8 +42,12 @@ func (t *trial) upkeep() (metrics []metric) {
 				}
 			})
 		}
-		writers.Wait()
-		metrics = append(metrics, metric{"resident MiB " + half, t.largestMiB("VmRSS")}, metric{"disk MiB " + half, diskMiB(t.Members[0].DataDir())})
+		var memory, disk float64
+		sampleDuring(writers.Wait, func() {
+			memory, disk = max(memory, t.largestMiB("VmRSS")), max(disk, diskMiB(t.Members[0].DataDir()))
+		})
+		metrics = append(metrics, metric{fmt.Sprint("peak resident MiB, quarter ", quarter), memory},
+			metric{fmt.Sprint("peak disk MiB, quarter ", quarter), disk})
 	}
 	return append(metrics, metric{"failed writes", float64(refused.Load())})
 }

@@ -137,21 +137,9 @@ func (t *trial) lists(pageSize int64) []metric {
 	t.fill(count, objectSize)
 	before := t.largestMiB("RssAnon")
 	peak := before
-	done, sampled := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(sampled)
-		for {
-			select {
-			case <-done:
-				return
-			case <-time.After(20 * time.Millisecond):
-				peak = max(peak, t.largestMiB("RssAnon"))
-			}
-		}
-	}()
-	result := t.load(1, func(int) error { return t.list(t.client, pageSize, count) }, nil)
-	close(done)
-	<-sampled
+	var result sample
+	sampleDuring(func() { result = t.load(1, func(int) error { return t.list(t.client, pageSize, count) }, nil) },
+		func() { peak = max(peak, t.largestMiB("RssAnon")) })
 	return append(result.metrics(), metric{"growth of a member's heap MiB", peak - before})
 }
 

@@ -52,7 +52,7 @@ func runTrial(r row, isEtcd bool) []metric {
 	if isEtcd {
 		options.Flags = nil
 	}
-	if r.name == "memory" || *scale > 1 {
+	if r.name == "memory" || (*scale > 1 && r.name != "upkeep") {
 		if options.TenantFlags = []string{"--max-bytes=4GiB"}; isEtcd {
 			options.Flags = []string{"--quota-backend-bytes=8000000000"}
 		}
@@ -101,6 +101,23 @@ func repeat(callers int, length time.Duration, call func(caller int)) []time.Dur
 	}
 	running.Wait()
 	return slices.Sorted(slices.Values(slices.Concat(latencies...)))
+}
+
+// sampleDuring calls measure every 20 ms until work has returned.
+func sampleDuring(work, measure func()) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		work()
+	}()
+	for {
+		select {
+		case <-done:
+			return
+		case <-time.After(20 * time.Millisecond):
+			measure()
+		}
+	}
 }
 
 func milliseconds(d time.Duration) float64 { return d.Seconds() * 1000 }
