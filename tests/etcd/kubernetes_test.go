@@ -84,16 +84,19 @@ func TestProgramKubernetes(t *testing.T) {
 		k.apply("/apis/apps/v1/namespaces/default/deployments/web", fmt.Sprintf(deploymentObject, 5*round))
 		k.expectCount("/api/v1/pods?fieldSelector=spec.nodeName%3Dnode", 5*round)
 	})
-	if k.Etcd {
-		return // its cache keeps the lost object
-	}
 	k.programs = k.programs[:1] // the others exit if the restore outlasts their leases
 	backup, lost := filepath.Join(k.Dir, "backup"), "/api/v1/configmaps?fieldSelector=metadata.name%3Dlost"
-	k.Ctl("backup", "save", backup)
+	k.Backup(backup)
 	k.apply("/api/v1/namespaces/default/configmaps/lost", `{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "lost"}}`)
 	k.expectCount(lost, 1)
 	k.Restore(backup)
 	restored := time.Now()
+	if k.Etcd {
+		time.Sleep(10 * time.Second)
+		text, err := k.call("GET", lost+"&resourceVersion=0", "")
+		t.Logf("10 s after the restore, the cached list has the lost object: %v (error: %v)", strings.Contains(text, `"lost"`), err)
+		return
+	}
 	k.expectCount(lost, 0)
 	t.Logf("the API server's lists were right %v after the restore", time.Since(restored).Round(100*time.Millisecond))
 }

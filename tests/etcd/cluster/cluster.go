@@ -80,12 +80,7 @@ func Start(t TB, options Options) *Cluster {
 		}
 		c.Members = append(c.Members, m)
 	}
-	for _, m := range c.Members {
-		if c.Snapshot != "" {
-			c.run(Command(filepath.Join(EtcdPrograms, "etcdutl"), append([]string{"snapshot", "restore", c.Snapshot}, m.etcdIdentity()...)...))
-		}
-		m.Launch()
-	}
+	c.launchFrom(c.Snapshot)
 	if !c.Etcd {
 		c.initialize()
 		if !c.NoTenant {
@@ -94,6 +89,16 @@ func Start(t TB, options Options) *Cluster {
 	}
 	c.AwaitHealthy()
 	return c
+}
+
+// launchFrom starts all members. etcd's first restore the snapshot file, unless its name is empty.
+func (c *Cluster) launchFrom(snapshot string) {
+	for _, m := range c.Members {
+		if c.Etcd && snapshot != "" {
+			c.run(Command(filepath.Join(EtcdPrograms, "etcdutl"), append([]string{"snapshot", "restore", snapshot}, m.etcdIdentity()...)...))
+		}
+		m.Launch()
+	}
 }
 
 func (c *Cluster) remove() {
@@ -119,16 +124,30 @@ func (c *Cluster) initialize(flags ...string) {
 	c.Ctl(append([]string{"cluster", "init"}, flags...)...)
 }
 
-// Restore replaces all controllers with ones that start from a backup.
+// Backup saves the whole cluster in a file.
+func (c *Cluster) Backup(file string) {
+	if !c.Etcd {
+		c.Ctl("backup", "save", file)
+		return
+	}
+	snapshot, err := c.Client(clientv3.Config{}).SnapshotWithVersion(context.Background())
+	Must(c.t, err)
+	defer snapshot.Snapshot.Close()
+	content, err := io.ReadAll(snapshot.Snapshot)
+	Must(c.t, err)
+	Must(c.t, os.WriteFile(file, content, 0o600))
+}
+
+// Restore replaces all members with ones that start from a backup.
 func (c *Cluster) Restore(backup string) {
 	for _, m := range c.Members {
 		m.Kill()
 		Must(c.t, os.RemoveAll(m.DataDir()))
 	}
-	for _, m := range c.Members {
-		m.Launch()
+	c.launchFrom(backup)
+	if !c.Etcd {
+		c.initialize("--from-backup", backup)
 	}
-	c.initialize("--from-backup", backup)
 	c.AwaitHealthy()
 }
 
