@@ -14,6 +14,7 @@ lint:
       - kvorum/v1/raft.proto  # RAFT_ERROR_NONE
       - kvorum/v1/record.proto  # LEADER_RECOVERY_STATE_RECOVERED
       - kvorum/v1/stream.proto  # SOURCE_LOCAL
+      - kvorum/v1/tenant_write.proto  # TENANT_ERROR_NONE, which means success, as in raft.proto
     RPC_REQUEST_RESPONSE_UNIQUE:
       - kvorum/v1/cluster.proto  # CheckInitialize and Restore share messages with Initialize
       - kvorum/v1/raft.proto  # FetchStream carries the messages of Fetch
