@@ -28,7 +28,7 @@ struct NetworkFaults {
   uint32_t damage_permille = 0;    // a fetched batch arrives with a changed byte
   // Of what reaches a link that is cut: kept by it, and delivered long after it was mended.
   uint32_t stale_permille = 0;
-  // Of forwarded writes, read barriers and their responses: delivered up to seconds late.
+  // The share of forwarded writes, read barriers and their responses that arrive seconds late.
   uint32_t hold_permille = 0;
 };
 

@@ -17,7 +17,7 @@ struct TenantBackup {
   std::map<uint64_t, PlainTenant> states;   // as the model has them
 };
 
-// What one generation of a run leaves to the next.
+// The revisions and backups that a run passes to the cluster that is restored after it.
 struct TenantLineage {
   UsedRevisions used;
   std::vector<TenantBackup> backups;

@@ -10,7 +10,7 @@
 namespace kvorum::sim {
 
 // Returns a call that sends `request` and checks the reply. A Txn of one operation is sometimes
-// sent as a Range, Put or DeleteRange. `on_ended` can be null, and is told whether the reply is
+// sent as a Range, Put or DeleteRange. `on_ended` can be null. Its argument is true if the reply is
 // definite.
 std::shared_ptr<SimEtcdCall> MakeUnaryCall(SimEtcdCall::Setup setup, EtcdRequest request,
                                            std::function<void(bool)> on_ended = nullptr);
