@@ -2,8 +2,8 @@
 # Runs the tests that take too long for CI, and reports which parts failed.
 #
 # Usage: tests/nightly.sh [PART ...]    default: all parts but `release`
-#   release          for each release, in at most four hours: all tiers on the archive's build, both sanitizers on the first
-#                    tier and the store, Pulsar, the upgrade from the last release, the fuzzers and 15 minutes of new seeds
+#   release          for each release, in at most four hours: all tiers, Pulsar, `etcd` and the last upgrade on the archive's
+#                    build, both sanitizers on the first tier and the two APIs, the subchart, the fuzzers and 15 minutes of new seeds
 # Each other part is due after a change to the subject in its brackets.
 #   optimized        all tiers on the optimized build [compiler flags]
 #   asan, tsan       the tests under a sanitizer [threads, or the lifetime of objects, outside the store]
@@ -29,7 +29,7 @@ source tests/tools/phases.sh
 all=(optimized asan tsan slow kafka kafka-versions kafka-suite etcd pulsar upgrade unsigned-char arm64 mutants fuzz
     debian-12 debian-13 conda kubernetes)
 # The archive is made from the build of the part `conda`.
-release=(conda release-sanitizers release-pulsar release-upgrade fuzz release-seeds)
+release=(conda release-sanitizers release-pulsar release-etcd release-chart release-upgrade fuzz release-seeds)
 usage() { sed -n '2,24s/^# \{0,1\}//p' tests/nightly.sh; }
 
 ctest_options=(--output-on-failure --no-tests=error --parallel "$(test_slots)")
@@ -83,28 +83,29 @@ run_slow() {
     return "$status"
 }
 
+# Runs the scenarios that the arguments name, or all of them.
 run_on_kubernetes() {
     if [[ -n ${KVORUM_TEST_KUBECONFIG-} ]]; then
         deploy/build.sh release kvorumctl
-        tests/kubernetes/run.py "$KVORUM_TEST_KUBECONFIG" build/release/bin
+        tests/kubernetes/run.py "$KVORUM_TEST_KUBECONFIG" build/release/bin "$@"
     elif hash kind podman helm kubectl; then
         deploy/build.sh release
         build_earlier_release 26a62a8 level-8
         cmake --build build/level-8/build/release --target demo_broker
-        tests/kubernetes/kind.sh build/release/bin build/level-8 build/level-8/build/release/bin
+        tests/kubernetes/kind.sh build/release/bin build/level-8 build/level-8/build/release/bin "$@"
     else
         echo "skipped: see tests/kubernetes/README.md for the tools that this part needs"
         [[ ${CI-} != true ]]
     fi
 }
 
+# Tests the programs in $1.
 run_etcd() {
     local programs=$PWD/build/kubernetes-server # the environment is named after its first package
-    deploy/build.sh release
-    tests/etcd/build.sh build/release/bin robustness
+    tests/etcd/build.sh "$1" robustness
     add_from_conda kubernetes-server coredns traefik postgresql python pip
     "$programs/bin/pip" install --quiet 'patroni[etcd3,psycopg2-binary]'
-    tests/etcd/run.sh build/release/bin -test.run 'Differential|Robustness|Program' -calls 100000 -seed "$EPOCHSECONDS" \
+    tests/etcd/run.sh "$1" -test.run 'Differential|Robustness|Program' -calls 100000 -seed "$EPOCHSECONDS" \
         -programs "$programs/bin"
 }
 
@@ -137,7 +138,7 @@ run_upgrades() {
 run_new_seeds() {
     local end=$((SECONDS + 15 * 60)) base=$((EPOCHSECONDS * 1000000)) mode
     for (( ; SECONDS < end; base += 100)); do
-        for mode in --seconds=30 --kafka --services; do
+        for mode in --seconds=30 --kafka --services --tenants; do
             build/conda/bin/kvorum_sim --jobs "$(nproc)" --seeds 100 --base "$base" "$mode"
         done
     done
@@ -146,8 +147,13 @@ run_new_seeds() {
 run_part() {
     case $1 in
         # The steps of the part `release`.
-        release-sanitizers) tests/sanitizers.sh -- --tests-regex "$(tests/tools/tiers.py first)|^WritePipelineTest|^KeyValueTest" ;;
+        release-sanitizers)
+            tests/sanitizers.sh -- --tests-regex \
+                "$(tests/tools/tiers.py first)|^WritePipelineTest|^KeyValueTest|^(tenants_unit|etcd_differential|etcd_processes)_test$"
+            ;;
         release-pulsar) deploy/conda.sh tests/tools/run_ctest.py --test-dir build/conda "${ctest_options[@]}" --tests-regex '^pulsar_' ;;
+        release-etcd) run_etcd build/conda/bin ;;
+        release-chart) run_on_kubernetes subchart ;;
         release-upgrade) upgrade_under_old_clients 6ca4fa0 level-10 build/conda/bin ;;
         release-seeds) run_new_seeds ;;
         optimized) tests/run.sh --all --no-tests=error ;;
@@ -166,7 +172,10 @@ run_part() {
             deploy/build.sh release
             tests/kafka/suite/run.py build/release/bin
             ;;
-        etcd) run_etcd ;;
+        etcd)
+            deploy/build.sh release
+            run_etcd build/release/bin
+            ;;
         pulsar)
             build release
             run_tests release --tests-regex '^pulsar_'
