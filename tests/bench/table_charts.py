@@ -41,7 +41,7 @@ def draw_deploy(page: str) -> str:
         shapes += [chart.text(chart.MARGIN, y + 12, "label", label), *chart.bar(bar_left, y, width, style, gap)]
     return str(chart.card("Longest outage of a shard during a rolling deploy",
                           "60 shards on four nodes, 2 s per load. The first two rows delay levelling. "
-                          "One run on a busy 2-core machine.",
+                          "One run on a 2-core machine.",
                           len(gaps) * row_height, shapes))
 
 
