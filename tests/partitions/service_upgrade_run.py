@@ -73,7 +73,8 @@ def main(bin_dir: Path, old: Path) -> None:
         if feature["finalized_level"] == 8:
             upgrade_example_service(quorum, bin_dir, old)
         else:
-            upgrade_under_old_clients(quorum, OldRelease(quorum, old), lambda: upgrade_controllers(quorum, bin_dir))
+            upgrade_under_old_clients(quorum, OldRelease(quorum, old), feature["finalized_level"],
+                                      lambda: upgrade_controllers(quorum, bin_dir))
 
 
 if __name__ == "__main__":
