@@ -115,19 +115,25 @@ void FilteredStreamChecker::CheckTold(const v1::Commit& commit) const {
 }
 
 void FilteredStreamChecker::CheckLeft(const v1::Commit& commit) const {
-  const std::shared_ptr<const MetadataImage> before = TruthAt(commit.from());
-  const std::shared_ptr<const MetadataImage> after = TruthAt(commit.to().offset());
   for (const v1::LeftScope& left : commit.left_scope()) {
     const Uuid id = *Uuid::FromBytes(left.topic_id());
     const bool is_whole = !left.has_partition_index();
     v1::MetadataRecord removal;
     is_whole ? static_cast<void>(removal.mutable_remove_topic())
              : static_cast<void>(removal.mutable_partition());
-    const bool was_there = is_whole ? scope_.HasTopic(*before, id)
-                                    : scope_.HasPartition(*before, id, left.partition_index());
-    const bool is_there = is_whole ? scope_.HasTopic(*after, id)
-                                   : scope_.HasPartition(*after, id, left.partition_index());
-    KVORUM_CHECK(scope_.is_by_host() && scope_.WantsKindOf(removal) && was_there && !is_there,
+    const auto is_in_scope_at = [&](Offset end) {
+      const std::shared_ptr<const MetadataImage> image = TruthAt(end.value());
+      return is_whole ? scope_.HasTopic(*image, id)
+                      : scope_.HasPartition(*image, id, left.partition_index());
+    };
+    // A topic can enter without a record that the filter wants, in an earlier batch of this commit.
+    bool has_left = false;
+    for (Offset begin(commit.from()); !has_left && begin < Offset(commit.to().offset());) {
+      const Offset end = world().ghost.BeginningAt(begin)->batch.end_offset();
+      has_left = is_in_scope_at(begin) && !is_in_scope_at(end);
+      begin = end;
+    }
+    KVORUM_CHECK(scope_.is_by_host() && scope_.WantsKindOf(removal) && has_left,
                  "invariant 29 StreamGapless: {} is told that its scope was left by {}", who(),
                  left.ShortDebugString());
     world().log.Hit(Mark::kScopeLeft);
