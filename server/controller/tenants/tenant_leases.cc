@@ -28,17 +28,21 @@ void TenantLeases::Extend(TimePoint now, TenantId tenant, tenants::LeaseId lease
 
 v1::LeaseAnswer TenantLeases::Answer(TimePoint now, const v1::LeaseQuery& query,
                                      bool& is_committed) {
-  const MetadataImage& image = *plan_.latest();
-  const tenants::Tenant* tenant = image.tenants().Find(query.tenant_id());
+  const auto check_access = [&](const MetadataImage& image) {
+    return tenants::CheckAccess(image.acls(), image.tenants().Find(query.tenant_id()), generation_,
+                                query.principal(), query.renews());
+  };
+  const tenants::Tenant* tenant = plan_.latest()->tenants().Find(query.tenant_id());
   v1::LeaseAnswer answer;
-  answer.set_error(
-      tenants::CheckAccess(image.acls(), tenant, generation_, query.principal(), query.renews()));
+  answer.set_error(check_access(*plan_.latest()));
   const tenants::Lease* lease = nullptr;
   if (answer.error() == v1::TENANT_ERROR_NONE) {
     lease = tenant->keyspace.leases().Find(query.lease_id());
     answer.set_error(lease == nullptr ? v1::TENANT_ERROR_LEASE_NOT_FOUND : v1::TENANT_ERROR_NONE);
   }
-  is_committed = is_committed && lease != nullptr && lease->granted_at < plan_.committed_end();
+  // The grant can be committed before the binding is, or before the end of its import.
+  is_committed = is_committed && lease != nullptr && lease->granted_at < plan_.committed_end() &&
+                 check_access(*plan_.committed()) == v1::TENANT_ERROR_NONE;
   if (lease == nullptr) {
     return answer;
   }
