@@ -18,12 +18,15 @@ namespace {
 class StandbyPlanner {
  public:
   explicit StandbyPlanner(OwnerPlan& plan) : plan_(plan) {
+    // A failing node recovers by opening a partition. If there are too few to give it one, it would
+    // otherwise never be a standby again.
+    const bool admits_failing = plan_.topic.partition_count() < std::ssize(plan_.takers);
     double capacity = 0;
     for (const auto& [id, share] : plan_.shares) {
       positions_[&share] = nodes_.size();
       Node& node = nodes_.emplace_back(Node{.share = &share});
-      node.is_candidate = share.takes && !share.is_failing() && share.report != nullptr &&
-                          share.report->accepts_standbys;
+      node.is_candidate = share.takes && (admits_failing || !share.is_failing()) &&
+                          share.report != nullptr && share.report->accepts_standbys;
       if (node.is_candidate) {
         capacity += share.capacity;
         racks_.insert(share.rack);
@@ -137,6 +140,9 @@ class StandbyPlanner {
 
   // Returns true if `node` is a better standby than the one that the partition has.
   bool IsBetter(const Node& node, const Slot& slot, Goal goal) const {
+    if (node.share->is_failing()) {
+      return slot.standby == nullptr;
+    }
     const Flaws flaws = FlawsOf(node, *slot.owner, node.count);
     if (goal == Goal::kRemoveFlaws) {
       return slot.standby == nullptr || flaws < FlawsOf(slot);
@@ -189,14 +195,14 @@ class StandbyPlanner {
       node->weight_of_owner = of_owner;
     }
     Node* best = nullptr;
-    std::tuple<Flaws, double, double> lowest_cost;
+    std::tuple<bool, Flaws, double, double> lowest_cost;
     for (Node& node : nodes_) {
       if (!node.is_candidate || &node == slot.owner || &node == slot.standby ||
           node.count >= kMaxClaimsPerLease || node.share->HasDeclined(slot.index) ||
           !IsBetter(node, slot, goal)) {
         continue;
       }
-      const std::tuple cost(FlawsOf(node, *slot.owner, node.count),
+      const std::tuple cost(node.share->is_failing(), FlawsOf(node, *slot.owner, node.count),
                             static_cast<double>(node.weight_of_owner) / node.share->capacity,
                             static_cast<double>(node.weight + weight) / node.share->capacity);
       if (best == nullptr || cost < lowest_cost) {

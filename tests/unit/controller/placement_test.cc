@@ -284,6 +284,24 @@ TEST_F(PlacementRulesTest, FailedStandbysDoNotProveANodeThatOpensNothing) {
   EXPECT_FALSE(Sync(ArriveIn("")).is_proven());
 }
 
+TEST_F(PlacementRulesTest, ASpareNodeThatHasFailedOnceBecomesAStandbyAgain) {
+  Set(kStandby, "true");
+  for (int count = 1; count < kShards; ++count) {
+    Progress(ArriveIn("")).set_accepts_standbys(false);
+  }
+  Serve(kLease);
+  const int32_t spare = ArriveIn("");
+  Serve(kLease);
+  ASSERT_EQ(StandbyCount(spare), kShards);
+  *Progress(spare).mutable_declined() = Sync(spare).standby();
+  ASSERT_TRUE(Sync(spare).is_failing());
+  Progress(spare).clear_declined();
+  EXPECT_EQ(StandbyCount(spare), 0);
+  Serve(seconds(120));
+  EXPECT_EQ(Held(spare), 0);
+  EXPECT_EQ(StandbyCount(spare), kShards);
+}
+
 TEST_F(PlacementRulesTest, ANodeOfAnEarlierReleaseIsNoStandby) {
   Set(kStandby, "true");
   const int32_t second = ArriveIn("");
