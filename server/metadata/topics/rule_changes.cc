@@ -18,14 +18,24 @@ bool CanChangePartitionRules(const v1::MetadataRecord& record) {
          record.remove_config().name() == kMinInsyncReplicas;
 }
 
+// Returns true if `change` clears the eligible replicas or completes a reassignment. Otherwise it
+// only moves the leader off a drained broker, which is no consequence of the new rules.
+bool FollowsFromRules(const Partition& current, const v1::PartitionChangeRecord& change) {
+  const bool is_reassigning =
+      !change.adding_replicas().empty() || !change.removing_replicas().empty();
+  return current.elr.empty() != change.eligible_leader_replicas().empty() ||
+         current.is_reassigning() != is_reassigning;
+}
+
 void UpdatePartitionsOf(const Topic& topic, const ActiveBrokers& active,
                         std::vector<v1::MetadataRecord>& changes) {
   for (const auto& [index, current] : topic.partitions) {
     if (current.elr.empty() && !current.is_reassigning()) {
       continue;
     }
-    if (auto change = ChangePartition({{topic.id, index}, current, topic}, PartitionTarget(current),
-                                      active)) {
+    auto change =
+        ChangePartition({{topic.id, index}, current, topic}, PartitionTarget(current), active);
+    if (change.has_value() && FollowsFromRules(current, change->partition_change())) {
       changes.push_back(*std::move(change));
     }
   }

@@ -162,6 +162,24 @@ TEST_F(MinInsyncTest, WhatStaysInEffectClearsNothing) {
   EXPECT_THAT(Ids(world_.partition("t", 0).elr), ElementsAre(2));
 }
 
+TEST_F(MinInsyncTest, AChangeLeavesOtherPartitionsWithTheirDrainedLeader) {
+  world_.AddTopic("t", {{1, 2, 3}}, 3);
+  world_.Fence(3);
+  for (const int32_t id : {2, 1}) {
+    v1::DrainBrokerRequest drain;
+    drain.set_broker_id(id);
+    ASSERT_TRUE(world_.Run(drain).ok());
+  }
+  v1::UndrainBrokerRequest undrain;
+  undrain.set_broker_id(2);
+  ASSERT_TRUE(world_.Run(undrain).ok());
+  const Partition before = world_.partition("t", 0);
+  ASSERT_EQ(before.leader, BrokerId{1});
+  ASSERT_THAT(Ids(before.elr), ElementsAre(3));
+  SetTopic("t", "4");
+  EXPECT_TRUE(world_.partition("t", 0) == before);
+}
+
 TEST_F(MinInsyncTest, ManyClearedPartitionsTakeMoreCommitsAndTheConfigIsInTheLast) {
   v1::CreateTopicsRequest create;
   for (const char* name : {"a", "b"}) {
