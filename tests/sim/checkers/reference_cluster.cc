@@ -115,9 +115,12 @@ ReferencePartition ReferenceCluster::NewPartition(const Ids& replicas) const {
 void ReferenceCluster::BeginCommit(const std::vector<v1::MetadataRecord>& records,
                                    bool is_transaction) {
   changes_.clear();
-  for (const v1::MetadataRecord& record : records) {
-    if (record.has_partition_change()) {
-      changes_.push_back(record.partition_change());
+  changes_after_removal_.clear();
+  for (auto record = records.rbegin(); record != records.rend(); ++record) {
+    if (record->has_partition_change()) {
+      changes_.push_front(record->partition_change());
+    } else if (record->has_unregister_broker()) {
+      changes_after_removal_[record->unregister_broker().broker_id()] = changes_.size();
     }
   }
   if (is_transaction && !changes_.empty()) {
@@ -333,11 +336,16 @@ void ReferenceCluster::Unregister(int32_t broker) {
   ChangeCause cause = MakeCause();
   cause.leaving = broker;
   cause.has_lost = true;
-  for (const ReferencePartition* next = NextBefore();
-       next != nullptr && (Has(next->isr, broker) || Has(next->eligible, broker) ||
-                           (Has(next->replicas, broker) && NextChange()->replicas().empty() &&
-                            !NextChange()->directories().empty()));
-       next = NextBefore()) {
+  RequireModel(changes_after_removal_.contains(broker),
+               fmt::format("broker {} was removed without a record", broker));
+  while (changes_.size() > changes_after_removal_.at(broker)) {
+    const ReferencePartition* next = NextBefore();
+    RequireModel(
+        next != nullptr && (Has(next->isr, broker) || Has(next->eligible, broker) ||
+                            (Has(next->replicas, broker) && NextChange()->replicas().empty() &&
+                             !NextChange()->directories().empty())),
+        fmt::format("the removal of broker {} does not explain {}", broker,
+                    NextChange()->ShortDebugString()));
     cause.is_unclean_allowed = IsUncleanAllowed(topics_.at(NextChange()->topic_id()).name);
     TakeChange(cause);
   }

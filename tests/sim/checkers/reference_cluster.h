@@ -128,6 +128,8 @@ class ReferenceCluster {
   std::map<std::string, int32_t> features_;
   std::map<std::string, Topic> topics_;  // by id, bytes
   std::deque<v1::PartitionChangeRecord> changes_;
+  // For each broker that the commit unregisters, the number of changes after that record.
+  std::map<int32_t, size_t> changes_after_removal_;
 };
 
 }  // namespace kvorum::sim
