@@ -133,7 +133,8 @@ void FilteredStreamChecker::CheckLeft(const v1::Commit& commit) const {
       has_left = is_in_scope_at(begin) && !is_in_scope_at(end);
       begin = end;
     }
-    KVORUM_CHECK(scope_.is_by_host() && scope_.WantsKindOf(removal) && has_left,
+    KVORUM_CHECK(scope_.is_by_host() && scope_.WantsKindOf(removal) && has_left &&
+                     !is_in_scope_at(Offset(commit.to().offset())),
                  "invariant 29 StreamGapless: {} is told that its scope was left by {}", who(),
                  left.ShortDebugString());
     world().log.Hit(Mark::kScopeLeft);
