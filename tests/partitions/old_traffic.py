@@ -73,7 +73,7 @@ def await_owners(fleet: Fleet, nodes: Sequence[Member]) -> None:
     wait_for(is_served, fleet, interval=0.2)
 
 
-def mix_with_new_nodes(fleet: Fleet, old_level: int) -> Member:
+def mix_with_new_nodes(fleet: Fleet, old: OldRelease) -> Member:
     """Adds two current nodes, and turns on standbys and levelling by load. Returns the one that had all load."""
     def has_standbys() -> bool:
         owners = [each["owner"] for each in fleet.quorum.ctl("topic", "get", "shards")["partitions"]]
@@ -85,7 +85,7 @@ def mix_with_new_nodes(fleet: Fleet, old_level: int) -> Member:
         return len(hot.keys() & shards.keys()) == 1
 
     busy, idle = (fleet.add(language, LEASE_S, relayed=False, traits=TRAITS) for language in ("python", "cpp"))
-    capable = {f"node-{node.id}" for node in (fleet.members if old_level >= STANDBY_LEVEL else (busy, idle))}
+    capable = {f"node-{node.id}" for node in (fleet.members if old.level >= STANDBY_LEVEL else (busy, idle))}
     fleet.await_shares(*fleet.members, count=SHARDS)
     hot = busy.owned(count=SHARDS)
     fleet.quorum.ctl("config", "set", "--topic=shards", "standby=true", "levelling.by.load=true",
@@ -97,7 +97,7 @@ def mix_with_new_nodes(fleet: Fleet, old_level: int) -> Member:
     return busy
 
 
-def upgrade_under_old_clients(quorum: Quorum, old: OldRelease, old_level: int, upgrade: Callable[[], None]) -> None:
+def upgrade_under_old_clients(quorum: Quorum, old: OldRelease, upgrade: Callable[[], None]) -> None:
     fleet = Fleet(quorum)
     nodes: list[Member] = [SharedMember(quorum, node, command, LEASE_S, quorum.endpoints, False, TRAITS)
                            for node, command in enumerate(old.drivers.values(), start=1)]
@@ -115,7 +115,7 @@ def upgrade_under_old_clients(quorum: Quorum, old: OldRelease, old_level: int, u
         Readers(quorum, old, broker_id=52).check([])
         check_reads_of_kvorumctl(old)
         say("all libraries have received the largest values")
-        busy = mix_with_new_nodes(fleet, old_level)
+        busy = mix_with_new_nodes(fleet, old)
         await_owners(fleet, fleet.members)
     for node in nodes:
         assert not node.has_replica or (not node.ask("errors") and node.replica_id in fleet.active_brokers()), fleet

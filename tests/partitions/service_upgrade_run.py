@@ -18,7 +18,7 @@ from pathlib import Path
 from example_service import KEYS, ExampleService
 from fleet import Fleet
 from harness import Process, Quorum, say, wait_for
-from old_release import OldRelease
+from old_release import OldRelease, read_level
 from old_traffic import upgrade_under_old_clients
 
 
@@ -69,12 +69,10 @@ def upgrade_example_service(quorum: Quorum, bin_dir: Path, old: Path) -> None:
 
 def main(bin_dir: Path, old: Path) -> None:
     with Quorum(old / "build/release/bin") as quorum:
-        [feature] = quorum.ctl("feature", "list")["features"]
-        if feature["finalized_level"] == 8:
+        if read_level(quorum) == 8:
             upgrade_example_service(quorum, bin_dir, old)
         else:
-            upgrade_under_old_clients(quorum, OldRelease(quorum, old), feature["finalized_level"],
-                                      lambda: upgrade_controllers(quorum, bin_dir))
+            upgrade_under_old_clients(quorum, OldRelease(quorum, old), lambda: upgrade_controllers(quorum, bin_dir))
 
 
 if __name__ == "__main__":
