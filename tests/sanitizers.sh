@@ -3,6 +3,7 @@
 # report fails the run, also that of a controller whose death its test would not notice. Builds what the
 # tests need, JOBS compilers at a time (2). Names of presets choose, and what follows `--` goes to
 # ctest: tests/sanitizers.sh tsan -- -L unit
+# TARGETS limits the build to those CMake targets, for a run of only some tests.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -14,13 +15,14 @@ done
 if (($#)); then shift; fi  # the --
 if ((${#presets[@]} == 0)); then presets=(asan tsan); fi
 
+read -ra targets <<<"${TARGETS:-tested}"
 reports=$(mktemp -d)
 chmod 1733 "$reports"  # some controllers run as another user
 trap 'rm -rf "$reports"' EXIT
 failed=()
 for preset in "${presets[@]}"; do
   cmake --preset "$preset" >/dev/null
-  cmake --build --preset "$preset" --parallel "${JOBS:-2}" --target tested
+  cmake --build --preset "$preset" --parallel "${JOBS:-2}" --target "${targets[@]}"
   # Left out: a program of strangers, built without sanitizers; a second's limit for a failover.
   leave_out='install_consumer_test|failover_time_test'
   labels='slow|lint'
