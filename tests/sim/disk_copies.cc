@@ -43,6 +43,12 @@ SimProcess* DiskCopies::SteadyLeader() const {
   if (leader == nullptr || leader->is_shutting_down() || leader->has_failed()) {
     return nullptr;
   }
+  // A leader may hand over for a fetch timeout after its loop has stalled (Raft rule E10).
+  if (const std::optional<TimePoint> resumed = leader->last_pause_end();
+      resumed.has_value() &&
+      world_.queue.now() <= *resumed + world_.options.fetch_timeout + kCopyCheckInterval) {
+    return nullptr;
+  }
   const raft::RaftCore& core = leader->node().core();
   // A leader hands over to a replica in a later epoch, whether or not there are clones.
   const bool is_newest = std::all_of(

@@ -230,6 +230,9 @@ void SimProcess::ScheduleTurnAt(TimePoint when) {
 }
 
 void SimProcess::PauseUntil(TimePoint when) {
+  if (is_paused() || when > world_.queue.now()) {
+    last_pause_end_ = when;
+  }
   paused_until_ = when;
   next_turn_ = kNever;
   ++turn_generation_;

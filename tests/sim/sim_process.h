@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <type_traits>
 #include <utility>
 
@@ -83,6 +84,8 @@ class SimProcess : public NodeHost, public NodeObserver, public PeerTransport {
   }
   bool is_paused() const { return paused_until_ > world_.queue.now(); }
   TimePoint paused_until() const { return paused_until_; }
+  // Returns when the last pause of the loop ends or has ended, if there was one.
+  std::optional<TimePoint> last_pause_end() const { return last_pause_end_; }
   uint64_t turns() const { return turns_; }
 
   // Wraps a reply: it must come exactly once, and after a storage failure say nothing but errors.
@@ -128,6 +131,7 @@ class SimProcess : public NodeHost, public NodeObserver, public PeerTransport {
   TimePoint next_turn_ = kNever;
   uint64_t turn_generation_ = 0;
   TimePoint paused_until_{};
+  std::optional<TimePoint> last_pause_end_;
   uint64_t turns_ = 0;
   bool in_turn_ = false;
   bool failed_ = false;
