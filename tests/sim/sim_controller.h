@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "server/base/ids.h"
@@ -79,6 +80,8 @@ class SimController {
   // The whole disk is as it was `earlier`, guard and all. REQUIRES: down.
   void PutBack(MemoryDisk earlier);
   bool is_clone() const { return id_ != replica_.key.node_id; }
+  // Returns the clones that reached a process on this machine before their original did.
+  std::set<NodeId>& clones_met_first() { return clones_met_first_; }
   // Its replica is never to count again: so it says itself, on its disk.
   bool is_retired() const;
   // The machine is at another address from now on; nobody listens at the old one.
@@ -99,6 +102,7 @@ class SimController {
   int next_incarnation_ = 0;
   int moves_ = 0;
   std::map<NodeId, raft::PeerAddress> settings_;  // where all were at the last start
+  std::set<NodeId> clones_met_first_;
   std::unique_ptr<SimProcess> process_;
 };
 

@@ -203,6 +203,7 @@ void SimNetwork::Deliver(const CallPtr& call) {
     return;
   }
   process->NoteRequest();
+  process->NoteSender(world_.MachineOf(call->from.node));
   process->Post([this, process, call](Now now) {
     world_.checks->OnRequestHandled(*process, call->request);
     process->node().HandleRaftRequest(
@@ -254,6 +255,9 @@ void SimNetwork::DeliverResponse(const CallPtr& call, const raft::RaftResponse& 
     return;
   }
   TakeWaiting(*call);
+  if (call->sent_to >= NodeId{0}) {
+    process->NoteSender(world_.MachineOf(call->to));
+  }
   process->Post([process, to = call->sent_to, id = call->id, response](Now now) {
     process->node().HandleRaftResponse(now, to, id, response);
   });

@@ -229,6 +229,12 @@ void SimProcess::ScheduleTurnAt(TimePoint when) {
   });
 }
 
+void SimProcess::NoteSender(const SimController& sender) {
+  if (senders_.insert(sender.key().node_id).second && sender.is_clone()) {
+    machine_.clones_met_first().insert(sender.id());
+  }
+}
+
 void SimProcess::PauseUntil(TimePoint when) {
   if (is_paused() || when > world_.queue.now()) {
     last_pause_end_ = when;

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <type_traits>
 #include <utility>
 
@@ -104,6 +105,8 @@ class SimProcess : public NodeHost, public NodeObserver, public PeerTransport {
   }
   void NoteAnswer(bool& answered);
   void CheckMayAnswer(bool is_ok) const;
+  // Records that a Raft message from `sender` reaches this process.
+  void NoteSender(const SimController& sender);
   void NoteRequest() { ++unanswered_; }
   void CheckNothingUnanswered() const;
 
@@ -132,6 +135,7 @@ class SimProcess : public NodeHost, public NodeObserver, public PeerTransport {
   uint64_t turn_generation_ = 0;
   TimePoint paused_until_{};
   std::optional<TimePoint> last_pause_end_;
+  std::set<NodeId> senders_;  // by the node id of their replica
   uint64_t turns_ = 0;
   bool in_turn_ = false;
   bool failed_ = false;

@@ -43,6 +43,10 @@ void StreamProtocol::HandleGoAway(const v1::GoAway& go_away) {
     return;
   }
   const std::optional<NodeId> node = SimController::ParseClientEndpoint(go_away.hint());
+  // A node that met a clone first cannot tell it from the original (Raft rule D5).
+  if (node.has_value() && world_.MachineOf(server_).clones_met_first().contains(*node)) {
+    return;
+  }
   const auto machine = node.has_value() ? world_.controllers.find(*node) : world_.controllers.end();
   KVORUM_CHECK(machine != world_.controllers.end() && *node != server_ &&
                    machine->second->client_endpoint() == go_away.hint(),
