@@ -19,7 +19,7 @@ bool CanChangePartitionRules(const v1::MetadataRecord& record) {
 }
 
 // Returns true if `change` clears the eligible replicas or completes a reassignment. Otherwise it
-// only moves the leader off a drained broker, which is no consequence of the new rules.
+// only moves the leader off a drained broker, which the new rules do not require.
 bool FollowsFromRules(const Partition& current, const v1::PartitionChangeRecord& change) {
   const bool is_reassigning =
       !change.adding_replicas().empty() || !change.removing_replicas().empty();
