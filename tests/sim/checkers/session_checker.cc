@@ -1,5 +1,6 @@
 #include "tests/sim/checkers/session_checker.h"
 
+#include <algorithm>
 #include <map>
 #include <variant>
 
@@ -67,8 +68,10 @@ void SessionChecker::CheckOk(const SimProcess& process, const Read& read,
                "invariant 27 SessionMonotone: {} answers from {}, and {} was asked for",
                process.id(), header.applied().offset(), read.min_position.offset());
   // What lies before the log is in a snapshot, in which epochs can't be told any more.
-  const bool is_before_log =
-      Offset(read.min_position.offset()) < world_.checks->HighestLogStart(process.id().node);
+  // The storage learns of a new log start only at the end of the turn.
+  const Offset log_start = std::max(world_.checks->HighestLogStart(process.id().node),
+                                    process.node().core().log_start_offset());
+  const bool is_before_log = Offset(read.min_position.offset()) < log_start;
   switch (read.token) {
     case Token::kOwn:
     case Token::kSubscribers:
