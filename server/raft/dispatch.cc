@@ -50,16 +50,6 @@ RaftError CheckIdentity(const RaftState& state, const RaftRequest& request) {
   return is_sane ? RaftError::kNone : RaftError::kInvalidRequest;
 }
 
-Epoch EpochOf(const RaftRequest& request) {
-  return std::visit(Overloaded{[](const VoteRequest& r) { return r.epoch; },
-                               [](const BeginQuorumEpochRequest& r) { return r.leader_epoch; },
-                               [](const EndQuorumEpochRequest& r) { return r.leader_epoch; },
-                               [](const FetchRequest& r) { return r.current_leader_epoch; },
-                               [](const FetchSnapshotRequest& r) { return r.current_leader_epoch; },
-                               [](const UpdateVoterRequest& r) { return r.current_leader_epoch; }},
-                    request);
-}
-
 bool IsSaneEpoch(const RaftState& state, Epoch epoch) {
   // A joiner has none to compare with, and a cluster that was restored from a backup is far ahead.
   const bool is_new = state.epoch == Epoch(0) && state.voters.newest().empty();

@@ -8,6 +8,7 @@
 
 #include "server/base/ids.h"
 #include "server/base/kafka_profile.h"
+#include "server/base/overloaded.h"
 #include "server/raft/voter_set.h"
 #include "storage/types/record_batch.h"
 #include "storage/types/snapshot_manifest.h"
@@ -198,6 +199,16 @@ inline ResponseHeader& HeaderOf(RaftResponse& response) {
 }
 inline const ResponseHeader& HeaderOf(const RaftResponse& response) {
   return std::visit([](const auto& r) -> const ResponseHeader& { return r.header; }, response);
+}
+
+inline Epoch EpochOf(const RaftRequest& request) {
+  return std::visit(Overloaded{[](const VoteRequest& r) { return r.epoch; },
+                               [](const BeginQuorumEpochRequest& r) { return r.leader_epoch; },
+                               [](const EndQuorumEpochRequest& r) { return r.leader_epoch; },
+                               [](const FetchRequest& r) { return r.current_leader_epoch; },
+                               [](const FetchSnapshotRequest& r) { return r.current_leader_epoch; },
+                               [](const UpdateVoterRequest& r) { return r.current_leader_epoch; }},
+                    request);
 }
 
 }  // namespace kvorum::raft

@@ -3,26 +3,10 @@
 #include <algorithm>
 
 #include "server/base/check.h"
-#include "server/base/overloaded.h"
 #include "server/raft/raft_state.h"
 #include "tests/sim/sim_process.h"
 
 namespace kvorum::sim {
-namespace {
-
-Epoch EpochOf(const raft::RaftRequest& request) {
-  return std::visit(Overloaded{
-                        [](const raft::VoteRequest& r) { return r.epoch; },
-                        [](const raft::BeginQuorumEpochRequest& r) { return r.leader_epoch; },
-                        [](const raft::EndQuorumEpochRequest& r) { return r.leader_epoch; },
-                        [](const raft::FetchRequest& r) { return r.current_leader_epoch; },
-                        [](const raft::FetchSnapshotRequest& r) { return r.current_leader_epoch; },
-                        [](const raft::UpdateVoterRequest& r) { return r.current_leader_epoch; },
-                    },
-                    request);
-}
-
-}  // namespace
 
 void ElectionChecker::OnStart(const SimController& machine) { OnDurable(machine); }
 
