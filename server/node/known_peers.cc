@@ -13,13 +13,13 @@ KnownPeers::KnownPeers(const ReplicaKey& self, const std::string& client_endpoin
                        std::optional<raft::PeerAddress> kafka_endpoint)
     : self_(self) {
   if (kafka_endpoint.has_value()) {
-    kafka_endpoints_[self.node_id] = *std::move(kafka_endpoint);
+    kafka_endpoints_[self.node_id] = {.address = *std::move(kafka_endpoint)};
   }
   endpoints_[self.node_id] = client_endpoint;
   levels_[self.node_id] = LevelRange();
 }
 
-void KnownPeers::LearnEndpoint(NodeId peer, const std::optional<ReplicaKey>& key,
+void KnownPeers::LearnEndpoint(NodeId peer, const std::optional<ReplicaKey>& key, Epoch epoch,
                                const std::string& endpoint,
                                const std::optional<raft::PeerAddress>& kafka_endpoint,
                                const raft::VoterSet& voters) {
@@ -40,7 +40,7 @@ void KnownPeers::LearnEndpoint(NodeId peer, const std::optional<ReplicaKey>& key
     return;
   }
   if (kafka_endpoint.has_value()) {
-    kafka_endpoints_[peer] = *kafka_endpoint;
+    kafka_endpoints_[peer] = {.address = *kafka_endpoint, .reported_in = epoch};
   } else {
     kafka_endpoints_.erase(peer);
   }
@@ -96,9 +96,12 @@ std::string KnownPeers::EndpointOf(NodeId node) const {
   return it == endpoints_.end() ? "" : it->second;
 }
 
-std::optional<raft::PeerAddress> KnownPeers::KafkaEndpointOf(NodeId node) const {
+std::optional<raft::PeerAddress> KnownPeers::KafkaEndpointOf(NodeId node, Epoch since) const {
   const auto it = kafka_endpoints_.find(node);
-  return it == kafka_endpoints_.end() ? std::nullopt : std::optional(it->second);
+  if (it == kafka_endpoints_.end() || (node != self_.node_id && it->second.reported_in < since)) {
+    return std::nullopt;
+  }
+  return it->second.address;
 }
 
 std::vector<VoterLevels> KnownPeers::LevelsOf(const raft::VoterSet& voters) const {

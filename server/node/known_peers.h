@@ -40,11 +40,11 @@ class KnownPeers {
              std::optional<raft::PeerAddress> kafka_endpoint = std::nullopt);
 
   // Records a header from node `peer`. `key` is the sender's replica key if the header has one, as
-  // request headers do.
+  // request headers do. `epoch` is the sender's epoch in that message.
   template <typename Header>
-  void Learn(NodeId peer, const std::optional<ReplicaKey>& key, const Header& header,
+  void Learn(NodeId peer, const std::optional<ReplicaKey>& key, Epoch epoch, const Header& header,
              const raft::VoterSet& voters) {
-    LearnEndpoint(peer, key, header.client_endpoint, header.kafka_endpoint, voters);
+    LearnEndpoint(peer, key, epoch, header.client_endpoint, header.kafka_endpoint, voters);
     if (voters.Find(peer) != nullptr) {
       // A release that reports no levels supports only the first.
       levels_[peer] = {std::max(header.min_metadata_level, kMinMetadataLevel),
@@ -67,20 +67,27 @@ class KnownPeers {
   const ReplicaKey& self() const { return self_; }
   // Returns the client endpoint (host:port) of `node`, or an empty string if it is unknown.
   std::string EndpointOf(NodeId node) const;
-  // Returns the Kafka listener of `node`, or nullopt if it has reported none.
-  std::optional<raft::PeerAddress> KafkaEndpointOf(NodeId node) const;
+  // Returns the Kafka listener of `node`, or nullopt if it has reported none in epoch `since` or
+  // later.
+  std::optional<raft::PeerAddress> KafkaEndpointOf(NodeId node, Epoch since = Epoch(0)) const;
   const std::map<ReplicaKey, NotedDisk>& disks() const { return disks_; }
   std::vector<VoterLevels> LevelsOf(const raft::VoterSet& voters) const;
 
  private:
-  void LearnEndpoint(NodeId peer, const std::optional<ReplicaKey>& key, const std::string& endpoint,
+  struct KafkaListener {
+    raft::PeerAddress address;
+    Epoch reported_in{};
+  };
+
+  void LearnEndpoint(NodeId peer, const std::optional<ReplicaKey>& key, Epoch epoch,
+                     const std::string& endpoint,
                      const std::optional<raft::PeerAddress>& kafka_endpoint,
                      const raft::VoterSet& voters);
 
   const ReplicaKey self_;
   std::map<NodeId, std::string> endpoints_;  // of all voters and a limited number of observers
-  std::map<NodeId, raft::PeerAddress> kafka_endpoints_;  // of nodes in endpoints_
-  std::map<NodeId, LevelRange> levels_;                  // of voters
+  std::map<NodeId, KafkaListener> kafka_endpoints_;  // of nodes in endpoints_
+  std::map<NodeId, LevelRange> levels_;              // of voters
   std::map<ReplicaKey, NotedDisk> disks_;
   std::map<ReplicaKey, KafkaProfile> profiles_;
   std::set<ReplicaKey> loading_;

@@ -410,7 +410,8 @@ void Node::PublishLeader() {
   view.high_watermark = core_.high_watermark().value_or(Offset(0));
   if (view.leader_id.has_value()) {
     view.leader_endpoint = peers_.EndpointOf(*view.leader_id);
-    if (auto kafka = peers_.KafkaEndpointOf(*view.leader_id)) {
+    // A Kafka broker keeps this address for the whole epoch, so an older report is not enough.
+    if (auto kafka = peers_.KafkaEndpointOf(*view.leader_id, view.epoch)) {
       view.leader_kafka_host = std::move(kafka->host);
       view.leader_kafka_port = kafka->port;
     }

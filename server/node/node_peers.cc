@@ -19,7 +19,7 @@ void Node::HandleRaftRequest(Now now, raft::RaftRequest request,
       (header.receiver == config_.raft.self || header.receiver.node_id == raft::kAnyNode);
   KVORUM_MUTANT(HintsOverheard, is_for_us = true);
   if (header.cluster_id == config_.raft.cluster_id && is_for_us && core_.IsOfKnownProcess(header)) {
-    peers_.Learn(header.sender.node_id, header.sender, header, core_.voters());
+    peers_.Learn(header.sender.node_id, header.sender, EpochOf(request), header, core_.voters());
     if (const auto* fetch = std::get_if<raft::FetchRequest>(&request)) {
       if (core_.voters().Contains(header.sender)) {
         disk_space_.NoteVoter(header.sender, fetch->disk != raft::DiskState::kNoRoom);
@@ -36,7 +36,8 @@ void Node::HandleRaftRequest(Now now, raft::RaftRequest request,
 
 void Node::HandleRaftResponse(Now now, NodeId from, raft::CorrelationId id,
                               raft::RaftResponse response) {
-  peers_.Learn(from, std::nullopt, HeaderOf(response), core_.voters());
+  const raft::ResponseHeader& header = HeaderOf(response);
+  peers_.Learn(from, std::nullopt, header.leader_epoch, header, core_.voters());
   freshness_.OnResponse(now.now, response);
   if (const auto* fetch = std::get_if<raft::FetchResponse>(&response);
       fetch != nullptr && !catch_up_end_.has_value()) {
