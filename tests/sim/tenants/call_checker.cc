@@ -78,7 +78,11 @@ bool CallChecker::Explains(const CallStart& start, size_t index, const EtcdReque
     return false;
   }
   if (const auto* grant = std::get_if<etcdserverpb::LeaseGrantRequest>(&request)) {
-    model_.Promise(states[index + 1].leases.at(grant->id()), start.time);
+    // The reply does not tell equal grants apart. Only the last one is sure to follow the call.
+    const auto last = std::find_if(states.rbegin(), states.rend(), [&](const PlainTenant& state) {
+      return state.requested_effect == expected.effect;
+    });
+    model_.Promise(last->leases.at(grant->id()), start.time);
   }
   world_.log.Hit(world_.ghost.end().epoch > start.epoch ? Mark::kTenantWriteSurvivedFailover
                                                         : Mark::kTenantWriteExplained);

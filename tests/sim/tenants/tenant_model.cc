@@ -73,6 +73,8 @@ void TenantModel::Take(const GhostBatch& batch) {
       PlainTenant& state = Advance(lease.tenant_id(), batch);
       state.leases[lease.lease_id()] = NewLease(lease.ttl_seconds());
       state.requested_effect = EffectOfGrant(lease.lease_id(), lease.ttl_seconds());
+      world_.log.Line("tenant {} at {}: {}", tenants_.at(lease.tenant_id()).name(), state.end,
+                      state.requested_effect);
     } else if (record.has_remove_tenant()) {
       Advance(record.remove_tenant().tenant_id(), batch);
       tenants_.at(record.remove_tenant().tenant_id()).is_removed = true;
