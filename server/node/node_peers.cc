@@ -19,7 +19,11 @@ void Node::HandleRaftRequest(Now now, raft::RaftRequest request,
       (header.receiver == config_.raft.self || header.receiver.node_id == raft::kAnyNode);
   KVORUM_MUTANT(HintsOverheard, is_for_us = true);
   if (header.cluster_id == config_.raft.cluster_id && is_for_us && core_.IsOfKnownProcess(header)) {
-    peers_.Learn(header.sender.node_id, header.sender, EpochOf(request), header, core_.voters());
+    // Only a leader's voter set is sure to be current. Elsewhere, an unknown sender may share the
+    // node id of the next leader, and clients would be sent to it.
+    if (core_.is_leader() || core_.voters().Contains(header.sender)) {
+      peers_.Learn(header.sender.node_id, header.sender, EpochOf(request), header, core_.voters());
+    }
     if (const auto* fetch = std::get_if<raft::FetchRequest>(&request)) {
       if (core_.voters().Contains(header.sender)) {
         disk_space_.NoteVoter(header.sender, fetch->disk != raft::DiskState::kNoRoom);
