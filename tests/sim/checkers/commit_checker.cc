@@ -101,6 +101,7 @@ bool CommitChecker::OnAdvanced(const SimProcess& process, Offset high_watermark)
        i < log.batches().size() && log.batches()[i].end_offset() <= high_watermark; ++i) {
     world_.ghost.Append(log.batches()[i], core.epoch());
   }
+  committed_by_ = core.voters();
   world_.log.Mix(end->chain_hash);
   return true;
 }
@@ -177,7 +178,10 @@ void CommitChecker::OnCommitFed(const SimProcess& process, const publish::Commit
 }
 
 void CommitChecker::Sweep() const {
-  CheckQuorumHas(world_.ghost.end(), world_.atlas.AppendedVoters());
+  std::vector<raft::VoterSet> sets = world_.atlas.AppendedVoters();
+  // A leader counts with a new voter set at once, and can fail before it submits that record.
+  sets.push_back(committed_by_);
+  CheckQuorumHas(world_.ghost.end(), sets);
 }
 
 }  // namespace kvorum::sim

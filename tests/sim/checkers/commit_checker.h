@@ -44,6 +44,7 @@ class CommitChecker {
 
   World& world_;
   std::map<NodeId, Progress> progress_;  // of the process that runs now
+  raft::VoterSet committed_by_;          // of the process that last extended the committed log
 };
 
 }  // namespace kvorum::sim
