@@ -3,6 +3,7 @@ package etcd_test
 import (
 	"bytes"
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,6 +15,8 @@ import (
 
 // This file has everything that the differential test does not compare.
 
+var sizeAndLimit = regexp.MustCompile(`larger than max \(\d+ vs\. \d+\)`)
+
 // mask removes the parts of an answer in which two correct servers can differ.
 func mask(request proto.Message, a answer) answer {
 	if a.message == nil {
@@ -21,6 +24,8 @@ func mask(request proto.Message, a answer) answer {
 		if strings.HasPrefix(a.err, "ResourceExhausted") && !strings.Contains(a.err, "etcdserver") {
 			a.err = "ResourceExhausted"
 		}
+		// Over JSON, etcd measures the decoded message, and Kvorum stops reading an oversized text.
+		a.err = sizeAndLimit.ReplaceAllString(a.err, "larger than max")
 		return a
 	}
 	visit(a.message.ProtoReflect(), func(message protoreflect.Message) {
