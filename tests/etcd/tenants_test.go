@@ -108,8 +108,9 @@ func TestTenantsAreIsolated(t *testing.T) {
 	clusterID := func(client *clientv3.Client) uint64 { return ok(client.Get(ctx, "key"))(t).Header.ClusterId }
 	requireEqual(t, "equal cluster ids", clusterID(alice) == clusterID(bob), false)
 
-	ok(bob.Put(ctx, "key", "bob"))(t)
-	ended := openWatch(t, bob, &pb.WatchCreateRequest{RangeEnd: fromKey})
+	// As in etcd, a watch without a revision starts at its member's state, which can lack this put.
+	revision := ok(bob.Put(ctx, "key", "bob"))(t).Header.Revision
+	ended := openWatch(t, bob, &pb.WatchCreateRequest{RangeEnd: fromKey, StartRevision: revision + 1})
 	changeTenant(c, "delete", "bob", "--yes")
 	requireEqual(t, "a deleted tenant's stream has ended", failure(ended.Recv()) != nil && ctx.Err() == nil, true)
 	requireEqual(t, "a new tenant with the same name", contents(t, addTenant(c, "bob")), "revision 1")
@@ -221,7 +222,7 @@ func TestPasswordsAndTokens(t *testing.T) {
 	defer response.Body.Close()
 	requireMatch(t, string(ok(io.ReadAll(response.Body))(t)), `"value": ?"YWxpY2U="`)
 
-	stream := openWatch(t, logIn(c, "alice"), &pb.WatchCreateRequest{Key: []byte("key")})
+	stream := openWatch(t, logIn(c, "alice"), &pb.WatchCreateRequest{Key: []byte("key"), StartRevision: 3})
 	changeTenant(c, "bind", "alice", "--principal=User:alice", "--password-file="+c.File("new", "a-new-password"))
 	requireEqual(t, "the stream has ended", failure(stream.Recv()) != nil && ctx.Err() == nil, true)
 	requireError(t, failure(readWith(c.Members[2], token)), rpctypes.ErrInvalidAuthToken)
