@@ -191,6 +191,8 @@ struct RecordTraits {
   // The right on the cluster with which others than brokers may subscribe to it. Without one only
   // brokers may, unless publish/subscription_rights.cc has a rule for its kind.
   v1::AclOperation seen_with = v1::ACL_OPERATION_UNSPECIFIED;
+  // True if the record changes the tenants' image. Subscribers never see a batch that has one.
+  bool is_of_tenant = false;
 };
 
 constexpr RecordTraits TraitsOf(v1::MetadataRecord::RecordCase kind) {
@@ -260,7 +262,7 @@ constexpr RecordTraits TraitsOf(v1::MetadataRecord::RecordCase kind) {
     case v1::MetadataRecord::kTenantContent:
     case v1::MetadataRecord::kTenantPurge:
     case v1::MetadataRecord::kEtcdMember:
-      return {.since = kTenantsLevel, .is_private = true};
+      return {.since = kTenantsLevel, .is_private = true, .is_of_tenant = true};
   }
   return {};
 }

@@ -21,7 +21,7 @@ bool CommitApplier::Replay(const RecordBatch& batch, RecordParser& parser, Metad
   const absl::Status status = parser.Visit(*batch.payload, [&](v1::MetadataRecord& record) {
     delta.Replay(record, offset);
     ++offset;
-    is_of_tenant = is_of_tenant || TraitsOf(record.record_case()).since == kTenantsLevel;
+    is_of_tenant = is_of_tenant || TraitsOf(record.record_case()).is_of_tenant;
     if (is_of_tenant && record.write_reason().has_outcome() &&
         record.write_reason().outcome().process() == process_) {
       outcomes_.push_back(record.write_reason().outcome());

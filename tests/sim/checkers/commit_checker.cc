@@ -168,7 +168,7 @@ void CommitChecker::OnCommitFed(const SimProcess& process, const publish::Commit
   // No stream carries the records of tenants, so their batches are published without a payload.
   const bool is_hidden = committed->batch.is_control ||
                          std::ranges::any_of(committed->records, [](const auto& record) {
-                           return TraitsOf(record.record_case()).since == kTenantsLevel;
+                           return TraitsOf(record.record_case()).is_of_tenant;
                          });
   KVORUM_CHECK(
       committed->batch.end_offset() == update.to && committed->batch.epoch == update.epoch &&
