@@ -154,9 +154,11 @@ enum MetadataLevel : int32_t {
   kPlacementLevel = 10,      // capacities, and the configs for parking, loads and standbys
   kStoreLevel = 10,          // large values, and the statistics, expiry and limits of entries
   kTenantsLevel = 11,        // tenants
+  // Records and fields that keep tenants apart from each other.
+  kTenantIsolationLevel = 12,
 };
 inline constexpr int32_t kMinMetadataLevel = kFirstLevel;
-inline constexpr int32_t kMaxMetadataLevel = 11;
+inline constexpr int32_t kMaxMetadataLevel = kTenantIsolationLevel;
 
 // What a cluster may hold from each level on, from the first: a downgrade below it would lose that.
 inline constexpr std::array kHeldFromLevel = {
@@ -179,6 +181,7 @@ inline constexpr std::array kHeldFromLevel = {
     "nodes with a capacity, configs for parking, loads or standbys, "
     "values above 64 KiB, entries with a time to live, or changed limits of the store",
     "tenants",
+    "settings of tenants that level 11 cannot store",
 };
 static_assert(kHeldFromLevel.size() == kMaxMetadataLevel);
 
