@@ -222,13 +222,23 @@ absl::Status SetSubjectRules(const Setting& setting, std::string_view text, Serv
   return absl::OkStatus();
 }
 
-absl::Status SetAllowEveryone(const Setting& setting, std::string_view text, ServerConfig& config) {
-  const std::optional<bool> value = ParseSwitch(text);
-  if (!value.has_value()) {
-    return RefuseValue(setting, text, "true or false");
-  }
-  config.security.kafka.allows_everyone_if_no_acl = *value;
-  return absl::OkStatus();
+template <auto kMember>
+constexpr Setting FlagSetting(std::string_view name, std::string_view help) {
+  return {.name = name,
+          .help = help,
+          .get = [](const ServerConfig& config) -> std::string {
+            return FieldOf<kMember>(config) ? "true" : "false";
+          },
+          .set =
+              [](const Setting& setting, std::string_view text, ServerConfig& config) {
+                const std::optional<bool> value = ParseSwitch(text);
+                if (!value.has_value()) {
+                  return RefuseValue(setting, text, "true or false");
+                }
+                FieldOf<kMember>(config) = *value;
+                return absl::OkStatus();
+              },
+          .is_switch = true};
 }
 
 constexpr auto kRows = std::to_array<Setting>({
@@ -255,6 +265,10 @@ constexpr auto kRows = std::to_array<Setting>({
      .set = SetSuperUsers<&S::super_users>,
      .is_list = true,
      .separator = kItemSeparator},
+    FlagSetting<&S::trusted_network>(
+        "trusted-network",
+        "Declare that only trusted hosts reach client-listener and controller-listener, so that "
+        "tenants can have credentials although authorization is not on"),
     ChoiceSetting<&S::principal_source, PrincipalSourceName, PrincipalSource::kCommonName,
                   PrincipalSource::kUri, PrincipalSource::kDns, PrincipalSource::kSubject>(
         "principal-source",
@@ -295,13 +309,9 @@ constexpr auto kRows = std::to_array<Setting>({
      .set = SetSuperUsers<&K::super_users>,
      .is_list = true,
      .separator = kItemSeparator},
-    {.name = "kafka-allow-everyone-if-no-acl",
-     .help = "Allow Kafka requests on resources that have no ACL (allow.everyone.if.no.acl.found)",
-     .get = [](const ServerConfig& config) -> std::string {
-       return config.security.kafka.allows_everyone_if_no_acl ? "true" : "false";
-     },
-     .set = SetAllowEveryone,
-     .is_switch = true},
+    FlagSetting<&K::allows_everyone_if_no_acl>(
+        "kafka-allow-everyone-if-no-acl",
+        "Allow Kafka requests on resources that have no ACL (allow.everyone.if.no.acl.found)"),
 });
 
 }  // namespace

@@ -105,6 +105,7 @@ struct SecuritySettings {
 
   AuthorizationMode authorization = AuthorizationMode::kOff;
   std::vector<std::string> super_users;  // "User:admin"
+  bool trusted_network = false;          // only trusted hosts reach the gRPC listeners
   bool evaluates_acls_as_kafka = false;  // for gRPC clients too; see Caller::is_kafka
 
   KafkaSecuritySettings kafka;
