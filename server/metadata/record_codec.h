@@ -18,9 +18,9 @@ inline constexpr size_t kMaxRecordsPerBatch = 10'000;
 // topics with 10,000 configs.
 inline constexpr size_t kMaxRecordsOfNewTopics = 21'000;
 inline constexpr size_t kMaxBatchBytes = size_t{4} << 20;  // of its public records
-// What a batch may carry for controllers only, on top: a session, a reason, an expiry and a stored
-// reply.
-inline constexpr size_t kMaxPrivateRecordsPerBatch = 4;
+// What a batch may carry for controllers only, on top: a session, a lock number, a reason, an
+// expiry and a stored reply.
+inline constexpr size_t kMaxPrivateRecordsPerBatch = 5;
 inline constexpr size_t kMaxPrivateBytes = size_t{1} << 20;
 
 // OK if the public ones among `records` fit one batch. Else POLICY_VIOLATION with the limit, for a

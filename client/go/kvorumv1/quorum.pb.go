@@ -1137,6 +1137,8 @@ type DataPlaneStatus struct {
 	UnderMinIsrPartitionCount     int64                  `protobuf:"varint,9,opt,name=under_min_isr_partition_count,json=underMinIsrPartitionCount,proto3" json:"under_min_isr_partition_count,omitempty"`
 	UnfencingDisabled             bool                   `protobuf:"varint,10,opt,name=unfencing_disabled,json=unfencingDisabled,proto3" json:"unfencing_disabled,omitempty"` // broker.unfence.enable is false for all brokers
 	AwaitsResume                  bool                   `protobuf:"varint,11,opt,name=awaits_resume,json=awaitsResume,proto3" json:"awaits_resume,omitempty"`                // the cluster was restored from a backup and is not resumed yet
+	// After a restore or a recovery, the time until locks are granted again. 0: they are granted.
+	LockWaitMs int64 `protobuf:"varint,80,opt,name=lock_wait_ms,json=lockWaitMs,proto3" json:"lock_wait_ms,omitempty"`
 	// The Kafka listener is closed after a restore or a recovery, until KafkaService.ResumeKafka.
 	KafkaListenerHeld bool                                `protobuf:"varint,20,opt,name=kafka_listener_held,json=kafkaListenerHeld,proto3" json:"kafka_listener_held,omitempty"`
 	DrainedBrokers    []int32                             `protobuf:"varint,21,rep,packed,name=drained_brokers,json=drainedBrokers,proto3" json:"drained_brokers,omitempty"`
@@ -1265,6 +1267,13 @@ func (x *DataPlaneStatus) GetAwaitsResume() bool {
 		return x.AwaitsResume
 	}
 	return false
+}
+
+func (x *DataPlaneStatus) GetLockWaitMs() int64 {
+	if x != nil {
+		return x.LockWaitMs
+	}
+	return 0
 }
 
 func (x *DataPlaneStatus) GetKafkaListenerHeld() bool {
@@ -2561,7 +2570,7 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x05cause\x18\x01 \x01(\tR\x05cause\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x120\n" +
 	"\x14empty_data_directory\x18\x03 \x01(\bR\x12emptyDataDirectory\x12,\n" +
-	"\x12other_directory_id\x18\x04 \x01(\tR\x10otherDirectoryId\"\xf3\x17\n" +
+	"\x12other_directory_id\x18\x04 \x01(\tR\x10otherDirectoryId\"\x95\x18\n" +
 	"\x0fDataPlaneStatus\x12!\n" +
 	"\fbroker_count\x18\x01 \x01(\x05R\vbrokerCount\x12.\n" +
 	"\x13active_broker_count\x18\x02 \x01(\x05R\x11activeBrokerCount\x12%\n" +
@@ -2574,7 +2583,9 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x1dunder_min_isr_partition_count\x18\t \x01(\x03R\x19underMinIsrPartitionCount\x12-\n" +
 	"\x12unfencing_disabled\x18\n" +
 	" \x01(\bR\x11unfencingDisabled\x12#\n" +
-	"\rawaits_resume\x18\v \x01(\bR\fawaitsResume\x12.\n" +
+	"\rawaits_resume\x18\v \x01(\bR\fawaitsResume\x12 \n" +
+	"\flock_wait_ms\x18P \x01(\x03R\n" +
+	"lockWaitMs\x12.\n" +
 	"\x13kafka_listener_held\x18\x14 \x01(\bR\x11kafkaListenerHeld\x12'\n" +
 	"\x0fdrained_brokers\x18\x15 \x03(\x05R\x0edrainedBrokers\x12Q\n" +
 	"\x0frefused_brokers\x18\x16 \x03(\v2(.kvorum.v1.DataPlaneStatus.RefusedBrokerR\x0erefusedBrokers\x12'\n" +

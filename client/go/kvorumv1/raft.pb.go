@@ -192,7 +192,9 @@ type RaftRequestHeader struct {
 	// The newest position that a voter knows to be committed. Absent if it knows none.
 	Committed *SnapshotId `protobuf:"bytes,13,opt,name=committed,proto3" json:"committed,omitempty"`
 	// No client is known to have written to the sender's cluster, so that cluster gives way to others.
-	MayBeUnused   bool `protobuf:"varint,14,opt,name=may_be_unused,json=mayBeUnused,proto3" json:"may_be_unused,omitempty"`
+	MayBeUnused bool `protobuf:"varint,14,opt,name=may_be_unused,json=mayBeUnused,proto3" json:"may_be_unused,omitempty"`
+	// Untrusted callers can read the sender's data, so the cluster must not get tenants' credentials.
+	Exposed       bool `protobuf:"varint,15,opt,name=exposed,proto3" json:"exposed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -321,6 +323,13 @@ func (x *RaftRequestHeader) GetCommitted() *SnapshotId {
 func (x *RaftRequestHeader) GetMayBeUnused() bool {
 	if x != nil {
 		return x.MayBeUnused
+	}
+	return false
+}
+
+func (x *RaftRequestHeader) GetExposed() bool {
+	if x != nil {
+		return x.Exposed
 	}
 	return false
 }
@@ -1879,7 +1888,7 @@ const file_kvorum_v1_raft_proto_rawDesc = "" +
 	"\n" +
 	"ReplicaKey\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x05R\x06nodeId\x12!\n" +
-	"\fdirectory_id\x18\x02 \x01(\fR\vdirectoryId\"\xbe\x04\n" +
+	"\fdirectory_id\x18\x02 \x01(\fR\vdirectoryId\"\xd8\x04\n" +
 	"\x11RaftRequestHeader\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x1e\n" +
@@ -1900,7 +1909,8 @@ const file_kvorum_v1_raft_proto_rawDesc = "" +
 	"\x12max_metadata_level\x18\v \x01(\x05R\x10maxMetadataLevel\x12:\n" +
 	"\x0ekafka_endpoint\x18\f \x01(\v2\x13.kvorum.v1.EndpointR\rkafkaEndpoint\x123\n" +
 	"\tcommitted\x18\r \x01(\v2\x15.kvorum.v1.SnapshotIdR\tcommitted\x12\"\n" +
-	"\rmay_be_unused\x18\x0e \x01(\bR\vmayBeUnused\"\xdf\x03\n" +
+	"\rmay_be_unused\x18\x0e \x01(\bR\vmayBeUnused\x12\x18\n" +
+	"\aexposed\x18\x0f \x01(\bR\aexposed\"\xdf\x03\n" +
 	"\x12RaftResponseHeader\x12*\n" +
 	"\x05error\x18\x01 \x01(\x0e2\x14.kvorum.v1.RaftErrorR\x05error\x12!\n" +
 	"\fleader_epoch\x18\x02 \x01(\x05R\vleaderEpoch\x12\x1b\n" +

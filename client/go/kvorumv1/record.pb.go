@@ -4055,9 +4055,12 @@ func (x *RemoveSessionRecord) GetSessionId() string {
 
 // The fencing token of the most recently granted lock.
 type LockNumberRecord struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	LockNumber    int64                  `protobuf:"varint,1,opt,name=lock_number,json=lockNumber,proto3" json:"lock_number,omitempty"`
-	Generation    uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"` // of the cluster that granted it
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	LockNumber int64                  `protobuf:"varint,1,opt,name=lock_number,json=lockNumber,proto3" json:"lock_number,omitempty"`
+	Generation uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"` // of the cluster that granted it
+	// The longest time to live that a session has had. Needs level 12. A record that raises it may
+	// repeat the previous number, which is 0 before the first grant.
+	LongestTtlMs  int64 `protobuf:"varint,3,opt,name=longest_ttl_ms,json=longestTtlMs,proto3" json:"longest_ttl_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4102,6 +4105,13 @@ func (x *LockNumberRecord) GetLockNumber() int64 {
 func (x *LockNumberRecord) GetGeneration() uint64 {
 	if x != nil {
 		return x.Generation
+	}
+	return 0
+}
+
+func (x *LockNumberRecord) GetLongestTtlMs() int64 {
+	if x != nil {
+		return x.LongestTtlMs
 	}
 	return 0
 }
@@ -7165,13 +7175,14 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\rqueued_offset\x18\b \x01(\x03R\fqueuedOffset\"4\n" +
 	"\x13RemoveSessionRecord\x12\x1d\n" +
 	"\n" +
-	"session_id\x18\x01 \x01(\tR\tsessionId\"S\n" +
+	"session_id\x18\x01 \x01(\tR\tsessionId\"y\n" +
 	"\x10LockNumberRecord\x12\x1f\n" +
 	"\vlock_number\x18\x01 \x01(\x03R\n" +
 	"lockNumber\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x02 \x01(\x04R\n" +
-	"generation\"\xa7\x02\n" +
+	"generation\x12$\n" +
+	"\x0elongest_ttl_ms\x18\x03 \x01(\x03R\flongestTtlMs\"\xa7\x02\n" +
 	"\vLeaseRecord\x12\x1b\n" +
 	"\tbroker_id\x18\x01 \x01(\x05R\bbrokerId\x12!\n" +
 	"\fbroker_epoch\x18\x02 \x01(\x03R\vbrokerEpoch\x12\x1f\n" +

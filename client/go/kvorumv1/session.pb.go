@@ -238,10 +238,14 @@ func (x *RenewSessionResponse) GetHeader() *ResponseHeader {
 }
 
 type CloseSessionRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	ClusterId     string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	SessionId     string                 `protobuf:"bytes,2,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`
-	Options       *WriteOptions          `protobuf:"bytes,3,opt,name=options,proto3" json:"options,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	SessionId string                 `protobuf:"bytes,2,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`
+	Options   *WriteOptions          `protobuf:"bytes,3,opt,name=options,proto3" json:"options,omitempty"`
+	// Instead of closing one session, declares that every client which held a lock before the last
+	// restore or recovery has stopped. This ends the wait in which no lock is granted. It needs ALTER
+	// on the cluster and an empty `session_id`. `was_open` is true if there was a wait.
+	LostSessions  bool `protobuf:"varint,4,opt,name=lost_sessions,json=lostSessions,proto3" json:"lost_sessions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -295,6 +299,13 @@ func (x *CloseSessionRequest) GetOptions() *WriteOptions {
 		return x.Options
 	}
 	return nil
+}
+
+func (x *CloseSessionRequest) GetLostSessions() bool {
+	if x != nil {
+		return x.LostSessions
+	}
+	return false
 }
 
 type CloseSessionResponse struct {
@@ -648,7 +659,8 @@ type AcquireLockResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Header *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
 	// The fencing token, which is greater than every earlier one in the cluster; see
-	// Precondition.LockHeld. 0 if another session holds the lock or is ahead in the queue.
+	// Precondition.LockHeld. 0 if another session holds the lock or is ahead in the queue, and
+	// while a holder from before a restore or a recovery may still be running.
 	LockNumber    int64 `protobuf:"varint,2,opt,name=lock_number,json=lockNumber,proto3" json:"lock_number,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -719,13 +731,14 @@ const file_kvorum_v1_session_proto_rawDesc = "" +
 	"\n" +
 	"session_id\x18\x02 \x01(\tR\tsessionId\"I\n" +
 	"\x14RenewSessionResponse\x121\n" +
-	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\"\x86\x01\n" +
+	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\"\xab\x01\n" +
 	"\x13CloseSessionRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\x02 \x01(\tR\tsessionId\x121\n" +
-	"\aoptions\x18\x03 \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\"d\n" +
+	"\aoptions\x18\x03 \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\x12#\n" +
+	"\rlost_sessions\x18\x04 \x01(\bR\flostSessions\"d\n" +
 	"\x14CloseSessionResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12\x19\n" +
 	"\bwas_open\x18\x02 \x01(\bR\awasOpen\"\x92\x01\n" +
