@@ -109,19 +109,13 @@ absl::StatusOr<Duration> UnconfirmedDirectory::Step() {
 }
 
 void UnconfirmedDirectory::TimeOutPeers(const std::set<ReplicaKey>& awaited, TimePoint now) {
-  std::set<ReplicaKey> silent;
-  {
-    MutexLock lock(mutex_);
-    std::set_difference(awaited.begin(), awaited.end(), mute_.begin(), mute_.end(),
-                        std::inserter(silent, silent.end()));
-  }
   waiting_since_ = now;
-  confirmations_->OnSilence(silent);
+  confirmations_->OnSilence(awaited);
   if (is_confirmed()) {
     LogWarning(
         "node",
         "identity confirmed without the unreachable controllers {}; one more failure stops writes",
-        NodesOf(silent));
+        NodesOf(awaited));
     wake_();
   }
 }
@@ -145,11 +139,6 @@ void UnconfirmedDirectory::OnAnswer(const ReplicaKey& from,
   {
     MutexLock lock(mutex_);
     const absl::StatusCode code = answer.status().code();
-    if (code == absl::StatusCode::kUnimplemented || code == absl::StatusCode::kInternal) {
-      mute_.insert(from);
-    } else {
-      mute_.erase(from);
-    }
     // These codes mean another cluster, a later generation, or a missing controller certificate.
     const bool is_refusal = code == absl::StatusCode::kFailedPrecondition ||
                             code == absl::StatusCode::kPermissionDenied ||
@@ -182,11 +171,6 @@ void UnconfirmedDirectory::Log(ClaimState state, const std::set<ReplicaKey>& awa
 }
 
 std::string UnconfirmedDirectory::Advice() const {
-  std::set<ReplicaKey> mute;
-  {
-    MutexLock lock(mutex_);
-    mute = mute_;
-  }
   switch (confirmations_->state()) {
     case ClaimState::kSuperseded:
       return fmt::format(
@@ -197,11 +181,8 @@ std::string UnconfirmedDirectory::Advice() const {
     case ClaimState::kPending:
       return fmt::format(
           "node {} does not vote until the other controllers confirm its identity; still waiting "
-          "for: {}. Start them. For a new cluster, a majority is enough after 10 s{}",
-          properties().node_id, NodesOf(confirmations_->awaited()),
-          mute.empty()
-              ? ""
-              : fmt::format(". {} cannot confirm identities: upgrade or stop them", NodesOf(mute)));
+          "for: {}. Start them. For a new cluster, a majority is enough after 10 s",
+          properties().node_id, NodesOf(confirmations_->awaited()));
     case ClaimState::kConfirmed:
       break;
   }

@@ -71,7 +71,6 @@ class UnconfirmedDirectory final : public FormattedDirectory {
   std::optional<MetaProperties> joined_ GUARDED_BY(join_mutex_);
 
   mutable Mutex mutex_;
-  std::set<ReplicaKey> mute_ GUARDED_BY(mutex_);      // reachable voters that cannot answer claims
   std::set<ReplicaKey> refusals_ GUARDED_BY(mutex_);  // voters whose refusal was logged
   // The identity that a superseded directory takes when it receives Join.
   std::optional<ReplicaKey> next_ GUARDED_BY(mutex_);

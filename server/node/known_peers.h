@@ -1,6 +1,5 @@
 #pragma once
 
-#include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
@@ -45,10 +44,8 @@ class KnownPeers {
   void Learn(NodeId peer, const std::optional<ReplicaKey>& key, Epoch epoch, const Header& header,
              const raft::VoterSet& voters) {
     LearnEndpoint(peer, key, epoch, header.client_endpoint, header.kafka_endpoint, voters);
-    if (voters.Find(peer) != nullptr) {
-      // A release that reports no levels supports only the first.
-      levels_[peer] = {std::max(header.min_metadata_level, kMinMetadataLevel),
-                       std::max(header.max_metadata_level, kMinMetadataLevel)};
+    if (voters.Find(peer) != nullptr && header.max_metadata_level > 0) {
+      levels_[peer] = {header.min_metadata_level, header.max_metadata_level};
     }
   }
   void NoteProfile(const ReplicaKey& replica, const std::optional<KafkaProfile>& profile,

@@ -180,9 +180,6 @@ const SwitchPeer* SwitchAgreement::FindDecided(const Peers& peers) const {
     if (IsOriginalOf(first)) {
       return true;
     }
-    if (!peer.has_leader_epoch()) {  // an older release
-      return is_empty() && !state().has_decided() && first.epoch() >= kraft_epoch_;
-    }
     // Without a leader, the peer may have missed a hand-back or a recovery. A KRaft log may contain
     // the peer's epochs, because older releases served KRaft like a broker, but no later one.
     const int32_t own_epoch = self_.kraft_end().epoch();

@@ -20,8 +20,7 @@ namespace kvorum::rpc {
 // by the composition root; thread-safe.
 class ClaimClient {
  public:
-  // Runs on the client's own thread, so it may write files. The status is Unimplemented if the
-  // voter runs an older release.
+  // Runs on the client's own thread, so it may write files.
   using OnAnswer = std::function<void(const ReplicaKey&, const absl::StatusOr<v1::BirthResponse>&)>;
 
   ClaimClient(std::shared_ptr<Security> security, OnAnswer on_answer);

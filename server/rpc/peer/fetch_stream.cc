@@ -98,7 +98,7 @@ std::shared_ptr<FetchStream> FetchMode::Choose(CallbackThreads& threads,
                                                const PeerConnectionPointer& connection,
                                                Duration timeout, TimePoint now) {
   if (now >= period_end_ || (stream_ != nullptr && stream_->connection() != connection)) {
-    const bool pays = fetch_count_ >= kMinFetches && now >= unknown_until_;
+    const bool pays = fetch_count_ >= kMinFetches;
     stream_ = pays ? std::make_shared<FetchStream>(threads, connection, timeout) : nullptr;
     period_end_ = now + FetchStream::kLife;
     fetch_count_ = 0;

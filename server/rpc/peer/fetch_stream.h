@@ -45,8 +45,6 @@ class FetchMode {
  public:
   // A stream is cheaper if it carries at least this many fetches.
   static constexpr int kMinFetches = 4;
-  // A peer that lacks FetchStream is tried again after this long, in case it was upgraded.
-  static constexpr Duration kUnknownFor = std::chrono::minutes(1);
 
   // Returns the stream to use, or null for a unary call.
   std::shared_ptr<FetchStream> Choose(CallbackThreads& threads,
@@ -54,13 +52,11 @@ class FetchMode {
                                       TimePoint now);
   // Call it after a request has failed or was abandoned.
   void Reset();
-  void OnUnknownMethod(TimePoint now) { unknown_until_ = now + kUnknownFor; }
 
  private:
   std::shared_ptr<FetchStream> stream_;
   TimePoint period_end_;  // when the stream expires and the count restarts
   int fetch_count_ = 0;
-  TimePoint unknown_until_;
 };
 
 }  // namespace kvorum::rpc

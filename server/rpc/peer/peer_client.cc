@@ -308,13 +308,6 @@ bool PeerClient::Settle(const CallPointer& call, const grpc::Status& status) {
 
 void PeerClient::Report(const CallPointer& call, const grpc::Status& status,
                         absl::StatusOr<raft::RaftResponse> response) {
-  if (status.error_code() == grpc::StatusCode::UNIMPLEMENTED && call->stream != nullptr) {
-    // An earlier release, and nothing for the log: raft repeats a fetch at once that failed once.
-    MutexLock lock(mutex_);
-    peers_[call->to].fetches.OnUnknownMethod(ReadSteadyTime());
-    responses_.OnSendFailure(call->to, call->id, raft::SendFailure::kOther);
-    return;
-  }
   if (status.error_code() == grpc::StatusCode::UNAVAILABLE) {
     probe_.Probe(call->connection->addresses,
                  [this, call, why = status.error_message()](ProbeResult result) {

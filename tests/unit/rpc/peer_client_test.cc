@@ -59,9 +59,6 @@ class Granter final : public v1::RaftService::Service {
   grpc::Status FetchStream(
       grpc::ServerContext* context,
       grpc::ServerReaderWriter<v1::FetchResponse, v1::FetchRequest>* stream) override {
-    if (!knows_streams) {
-      return {grpc::StatusCode::UNIMPLEMENTED, ""};
-    }
     for (v1::FetchRequest request; stream->Read(&request); ++streamed) {
       v1::FetchResponse response;
       if (Fetch(context, &request, &response).ok() && !is_silent_on_streams) {
@@ -71,7 +68,6 @@ class Granter final : public v1::RaftService::Service {
     return grpc::Status::OK;
   }
 
-  std::atomic<bool> knows_streams = true;
   std::atomic<bool> is_silent_on_streams = false;
   std::atomic<int> streamed = 0;
 
@@ -217,14 +213,6 @@ TEST(PeerClientTest, FetchOnASilentStreamTimesOut) {
   peer.is_silent_on_streams = true;
   Asker asker(&ResolveHost);
   EXPECT_EQ(FetchFor(asker, peer, seconds(5)), raft::SendFailure::kOther);
-}
-
-TEST(PeerClientTest, PeerThatKnowsNoStreamsCostsOneFetch) {
-  Granter peer("127.0.0.1");
-  peer.knows_streams = false;
-  Asker asker(&ResolveHost);
-  EXPECT_EQ(FetchFor(asker, peer, seconds(5)), raft::SendFailure::kOther);
-  EXPECT_EQ(FetchFor(asker, peer, 4 * FetchStream::kLife), std::nullopt);
 }
 
 TEST(PeerClientTest, PeerAQuarterOfASecondAwayAnswers) {
