@@ -158,12 +158,16 @@ class AdmissionRulesTest(unittest.TestCase):
         self.assertEqual(code, 0, report)
         self.assertIn("CN=constrained-ca has name constraints", report)
 
-    def test_a_cluster_of_the_previous_release_only_warns_until_the_operator_agrees(self):
+    def test_a_cluster_of_release_0_2_does_not_start_until_the_operator_decides(self):
         run("tar", "-C", self.box.folder, "-xf", TOP / "tests/released/edc1e13/drop-in/data.tar.xz", "--no-same-owner")
         site = self.site(ALLOW_LIST | {"log.dirs": self.box.folder / "data", "controller.quorum.voters": ""})
         site.properties["controller.quorum.bootstrap.servers"] = site.address
         site.environment = ["KAFKA_OPTS=-Djava.security.policy=file"]
         unlisted = Caller(uses_tls=False, source="127.0.0.2")
+        code, output = site.command("start")
+        self.assertEqual(code, 1, output)
+        self.assertRegex(output, "max.connections.per.ip.*kvorum.enforce-admission=true")
+        site.properties["kvorum.enforce-admission"] = "false"
         site.start(unlisted)
         site.process.expect("not enforced: max.connections.per.ip")
         self.assertRegex(self.status(site), "(?s)java.security.policy.*kvorum.enforce-admission=true")

@@ -68,10 +68,8 @@ bool KraftAdmission::IsEnforced(const kafka::ControllerFile& file, const v1::Mov
 
 absl::Status KraftAdmission::LimitProcess(const kafka::ControllerFile& file) {
   const tls::Limits limits = LimitsOf(file);
-  const v1::MoveState state =
-      kafka::SwitchDirectory::Inspect(file.metadata_dir).ReadState().value_or(v1::MoveState());
-  return IsOnlyTls12(limits) && !IsEnforced(file, state) ? absl::OkStatus()
-                                                         : LimitTlsOfProcess(limits);
+  return IsOnlyTls12(limits) && !file.enforces_admission.value_or(true) ? absl::OkStatus()
+                                                                        : LimitTlsOfProcess(limits);
 }
 
 absl::StatusOr<std::unique_ptr<KraftAdmission>> KraftAdmission::Open(
@@ -115,6 +113,18 @@ void KraftAdmission::Configure(const v1::MoveState& cluster) {
   }
   resolved_.clear();
   Publish(std::chrono::seconds(5));
+}
+
+absl::Status KraftAdmission::CheckNoRuleIgnored() const {
+  const std::vector<std::string> ignored = IgnoredRules();
+  if (ignored.empty() || file_.enforces_admission.has_value()) {
+    return absl::OkStatus();
+  }
+  return InvalidRequest(
+      fmt::format("{0}: release 0.2 created this cluster, which has not enforced these rules: {1}. "
+                  "Make sure that they admit every broker and controller, and then set {2}=true. "
+                  "With {2}=false, they are ignored",
+                  file_.path, fmt::join(ignored, "; "), kafka::kEnforceAdmissionKey));
 }
 
 void KraftAdmission::Follow(const ConfigsImage& configs, const v1::MoveState& cluster,

@@ -14,8 +14,8 @@
 namespace kvorum {
 
 // Keeps the listener's rules in line with the file and the stored configs. A cluster that release
-// 0.2 created has ignored some of them, so there they only cause warnings until the operator
-// enables them. Main thread only.
+// 0.2 created has ignored some of them, so the operator must decide whether they
+// apply. Main thread only.
 class KraftAdmission {
  public:
   // Applies the rules that cannot change later. See LimitTlsOfProcess.
@@ -37,6 +37,8 @@ class KraftAdmission {
 
   // `cluster` is the state of this controller, or of a member of the cluster that it joins.
   void Configure(const v1::MoveState& cluster);
+  // Fails if the configured rules are ignored although the operator has not asked for that.
+  absl::Status CheckNoRuleIgnored() const;
   // Applies and saves the stored configs of a member, if they have changed.
   void Follow(const ConfigsImage& configs, const v1::MoveState& cluster,
               const kafka::SwitchDirectory& directory);

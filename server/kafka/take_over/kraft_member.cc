@@ -47,6 +47,7 @@ absl::Status KraftController::Prepare(ServerConfig& config) {
     voters.back().set_directory_id(voter.key.directory_id.ToBytes());
   }
   admission_->Configure(agreement_.status().state());
+  KVORUM_RETURN_IF_ERROR(admission_->CheckNoRuleIgnored());
   admission_->Save(storage_.directory());
   admission_->Restrict(config);
   KVORUM_RETURN_IF_ERROR(agreement_.SyncWithData(properties.generation, voters, name));
