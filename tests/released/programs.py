@@ -47,17 +47,18 @@ def released_data(released: Path) -> Iterator[Path]:
 class Controller(Sandbox, Controllers):
     """Runs a single controller on `data_dir` inside a `with` block.
 
-    If the directory is empty, the controller waits to be bootstrapped.
+    If the directory is empty, the controller waits to be bootstrapped. It has a Kafka listener, unless `more_listeners`
+    names others.
     """
 
-    def __init__(self, bin_dir: Path, data_dir: Path) -> None:
+    def __init__(self, bin_dir: Path, data_dir: Path, *more_listeners: str) -> None:
         identity = data_dir / "meta.properties"
-        self._node = int(re.findall(r"node\.id=(\d+)", identity.read_text())[0]) if identity.exists() else 1
+        self.node_id = int(re.findall(r"node\.id=(\d+)", identity.read_text())[0]) if identity.exists() else 1
         self._data_dir = data_dir
         Sandbox.__init__(self)
         # The brokers in the data are not running, and fencing them would change the answers.
-        Controllers.__init__(self, self, bin_dir, [self._node], ["--broker-session-timeout-ms=600000"])
-        self.listeners["kafka"] = {}
+        Controllers.__init__(self, self, bin_dir, [self.node_id], ["--broker-session-timeout-ms=600000"])
+        self.listeners.update({kind: {} for kind in more_listeners or ["kafka"]})
 
     def data_dir(self, node: int) -> Path:
         return self._data_dir
@@ -73,8 +74,8 @@ class Controller(Sandbox, Controllers):
         return self.nodes[node]
 
     def __enter__(self) -> "Controller":
-        self.start(self._node)
-        self.callback(self.nodes[self._node].stop)
+        self.start(self.node_id)
+        self.callback(self.nodes[self.node_id].stop)
         return self
 
     def ask(self, question: str) -> subprocess.CompletedProcess[str]:
