@@ -135,11 +135,6 @@ std::string HealthText(const QuorumReport& report) {
         "status` for the reason.\n",
         IdsText(report.newest()->data_plane().healing_lacks_sizes_of()));
   }
-  if (report.newest() != nullptr && report.newest()->data_plane().lacks_kafka_history()) {
-    text +=
-        "Note:       Brokers with a foreign metadata log are refused only until the log is "
-        "trimmed. For a lasting guard, run `kvorumctl feature upgrade metadata.version=8`.\n";
-  }
   return text;
 }
 

@@ -63,12 +63,12 @@ absl::StatusOr<v1::BackupHead> ReadHead(std::string_view first_part) {
       head.cluster_id().empty() || head.end().offset() < 0 || head.end().epoch() < 0) {
     return InvalidRequest("the backup has no valid header; use another backup");
   }
-  if (!LevelRange().Contains(head.metadata_level())) {
+  if (!LevelRange{.min = kFirstLevel}.Contains(head.metadata_level())) {
     return MakeError(ErrorReason::UNSUPPORTED_VERSION,
                      fmt::format("the backup is at {} {}, but this release supports {} to {}; use "
                                  "the release that created it, or a newer one",
-                                 kMetadataVersionFeature, head.metadata_level(), kMinMetadataLevel,
-                                 kMaxMetadataLevel));
+                                 kMetadataVersionFeature, head.metadata_level(),
+                                 int32_t{kFirstLevel}, kMaxMetadataLevel));
   }
   return head;
 }

@@ -30,6 +30,7 @@ enum class RefusalCause : uint8_t {
   kKraftLeads,
   kReleaseUnsafe,
   kOtherVoters,
+  kOldLevel,
   kOther,
 };
 
@@ -38,7 +39,7 @@ inline constexpr auto kRefusalCauseNames = std::to_array<std::string_view>(
     {"not_formatted", "foreign_directory", "unsafe_directory", "directory_in_use", "newer_release",
      "damaged_identity", "cloned", "rolled_back", "unfinished_recovery", "voter_as_observer",
      "exported", "import_obstacle", "marker_deleted", "empty_beside_kraft", "kraft_leads",
-     "release_unsafe", "other_voters", "other"});
+     "release_unsafe", "other_voters", "old_level", "other"});
 static_assert(kRefusalCauseNames.size() == static_cast<size_t>(RefusalCause::kOther) + 1);
 
 // Appends the name of `cause` to `message`, unless that names a cause already.

@@ -13,6 +13,7 @@
 #include "server/base/log.h"
 #include "server/bootstrap/empty_directory.h"
 #include "server/bootstrap/unconfirmed_directory.h"
+#include "server/cmd/level_check.h"
 #include "server/cmd/print.h"
 #include "server/cmd/process.h"
 #include "server/cmd/signal_waiter.h"
@@ -89,6 +90,9 @@ class LifeCycle {
     }
     const Daemon::StartResult started = [&] {
       const LongStart verifying;
+      if (absl::Status status = CheckStoredLevel(config, *parts_.security); !status.ok()) {
+        return Daemon::StartResult{nullptr, std::move(status), kExitBadDirectory};
+      }
       return Daemon::Start(config, *properties, host_);
     }();
     if (started.daemon == nullptr) {

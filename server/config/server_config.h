@@ -81,6 +81,7 @@ struct ServerConfig {
   Duration broker_session_timeout = std::chrono::milliseconds(9000);
   Duration max_lease = std::chrono::seconds(30);
   bool request_forwarding = true;
+  bool accept_upgrade_changes = false;
   Duration metadata_max_idle_interval = std::chrono::milliseconds(500);
   Duration leader_balance_interval = std::chrono::seconds(300);
   int64_t leader_balance_max_changes = 1'000;

@@ -457,6 +457,9 @@ constexpr auto kSettings = std::to_array<Setting>({
         "Hold unclean elections at this interval for leaderless partitions with "
         "unclean.leader.election.enable, which can lose acknowledged records; 0: never",
         0, kDayMs),
+    SwitchSetting<&C::accept_upgrade_changes>(
+        "accept-upgrade-changes",
+        "Raise a metadata level below 10 even if that changes the meaning of stored metadata"),
     MillisSetting<&C::request_timeout>(
         "request-timeout-ms", "Use this deadline for a write if the caller sets none", 10, kDayMs),
     NumberSetting<&C::request_id_max_count>(

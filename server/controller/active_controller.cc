@@ -6,10 +6,13 @@
 #include <utility>
 
 #include "server/base/errors.h"
+#include "server/base/status_macros.h"
 #include "server/controller/balance_driver.h"
 #include "server/controller/tenants/tenant_duty.h"
+#include "server/metadata/brokers/broker_fencing.h"
 #include "server/metadata/commands.h"
 #include "server/metadata/features/features_commands.h"
+#include "server/metadata/features/level_raise.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/kafka/kraft_voters.h"
 #include "server/metadata/metadata_level.h"
@@ -56,6 +59,10 @@ ActiveController::ActiveController(const ControllerConfig& config, uint64_t gene
 ActiveController::~ActiveController() = default;
 
 void ActiveController::Activate(Now now, Epoch epoch, ImagePtr committed) {
+  raise_obstacle_ = CheckLevelRaise(*committed);
+  if (!raise_obstacle_.ok()) {
+    return;
+  }
   other_unclean_elections_ = committed->topics().unclean_elections;
   Follow(*committed, committed_brokers_);
   Follow(*committed, committed_acls_);
@@ -68,7 +75,7 @@ void ActiveController::Activate(Now now, Epoch epoch, ImagePtr committed) {
   }
   balancing_.Start(now.now);
   unclean_elections_.Start(now.now);
-  MaybeBootstrap(now);
+  MaybeRaiseLevel(now);
   UpdateKafkaRecords(now);
 }
 
@@ -110,21 +117,42 @@ void ActiveController::NoteBrokerLog(Now now, const BrokerLog& log) {
   plan_.AppendIfAny(now, UpdateRefusals(plan_.latest()->kafka(), log));
 }
 
-void ActiveController::MaybeBootstrap(Now now) {
-  // Bootstrap only an empty image. A log without a level is at the first level, and raising it
-  // automatically would stop the older nodes during a rolling upgrade.
-  v1::MetadataRecord first;
-  if (config_.bootstrap_metadata_level == 0 ||
-      ImageCursor(plan_.latest(), Audience::kControllers).Next(first)) {
+bool ActiveController::MustRaiseLevel(const MetadataImage& image) const {
+  return config_.bootstrap_metadata_level != 0 && NeedsLevelRaise(image);
+}
+
+absl::Status ActiveController::CheckLevelRaise(const MetadataImage& image) const {
+  if (!MustRaiseLevel(image)) {
+    return absl::OkStatus();
+  }
+  KVORUM_RETURN_IF_ERROR(CheckVotersAllowRaise(log_.voter_levels()));
+  return config_.accepts_upgrade_changes ? absl::OkStatus() : CheckRaiseKeepsMeaning(image);
+}
+
+void ActiveController::MaybeRaiseLevel(Now now) {
+  const ImagePtr image = plan_.latest();
+  if (!MustRaiseLevel(*image)) {
     return;
   }
-  const std::vector<VoterLevels> voters = log_.voter_levels();
-  if (std::all_of(voters.begin(), voters.end(), [this](const VoterLevels& voter) {
+  // Only an empty log starts above the lowest level, because a raise prevents a rollback.
+  v1::MetadataRecord first;
+  if (!ImageCursor(image, Audience::kControllers).Next(first) &&
+      std::ranges::all_of(log_.voter_levels(), [this](const VoterLevels& voter) {
         return !voter.levels.has_value() ||
                voter.levels->Contains(config_.bootstrap_metadata_level);
       })) {
     plan_.AppendBatch(now, BootstrapRecords(config_.bootstrap_metadata_level));
+    return;
   }
+  for (const auto& [id, broker] : image->brokers().brokers) {
+    if (!ExplainOutdatedBroker(*broker, kMinMetadataLevel).empty()) {
+      plan_.AppendIfAny(now, FenceBroker(*plan_.latest(), id));
+    }
+  }
+  plan_.AppendIfAny(now, PartitionUpdatesForRaise(*plan_.latest()));
+  std::vector<v1::MetadataRecord> records = BootstrapRecords(kMinMetadataLevel);
+  audit_.Note(/*caller=*/nullptr, records, *plan_.latest(), log_.log_end_offset());
+  plan_.AppendBatch(now, std::move(records));
 }
 
 void ActiveController::Deactivate() {

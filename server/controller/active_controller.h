@@ -49,8 +49,11 @@ class ActiveController {
   ~ActiveController();
 
   // Starts planning from `committed`. Called once the leadership of `epoch` is committed and
-  // `committed` holds all earlier records (Kafka: maybeFireLeaderChange).
+  // `committed` holds all earlier records (Kafka: maybeFireLeaderChange). The controller stays
+  // inactive if it must raise the metadata level and cannot.
   void Activate(Now now, Epoch epoch, ImagePtr committed);
+  // Returns why the last call of Activate left the controller inactive, or OK.
+  const absl::Status& raise_obstacle() const { return raise_obstacle_; }
   // Handles the loss of leadership. Pending writes fail with OUTCOME_UNKNOWN.
   void Deactivate();
   // Stops fencing brokers for missed heartbeats until the next activation, because this node is
@@ -177,8 +180,6 @@ class ActiveController {
   absl::StatusOr<Decided<Response>> AppendRetry(Now now, const Request& request,
                                                 const Admission& admission,
                                                 const RequestIdentity& identity);
-  template <typename Request, typename Response>
-  std::string EncodeReply(const Response& response, const Admission& admission) const;
   template <typename Response, typename Request>
   absl::StatusOr<Decided<Response>> Append(Now now, const Request& request,
                                            const Admission& admission,
@@ -212,7 +213,10 @@ class ActiveController {
 
   CommandContext MakeContext(Now now, const Caller* caller = nullptr);
   CommandAccount MakeAccount(Now now, const RequestContext& context);
-  void MaybeBootstrap(Now now);
+  bool MustRaiseLevel(const MetadataImage& image) const;
+  absl::Status CheckLevelRaise(const MetadataImage& image) const;
+  // Gives a new log its level, or raises the level of an earlier release's log.
+  void MaybeRaiseLevel(Now now);
   // In a Kafka cluster, tells the brokers about a change of the voters or their addresses.
   void UpdateKafkaRecords(Now now);
   TimePoint DeadlineOr(Now now, TimePoint deadline) const {
@@ -240,8 +244,9 @@ class ActiveController {
   const std::unique_ptr<BalanceDriver> balance_;
   const std::unique_ptr<TenantDuty> tenants_;
   const std::vector<LeaderDuty*> duties_;  // members, in the order in which they are called
-  int64_t other_unclean_elections_ = 0;    // in latest(), but from before this activation
-  int64_t past_unclean_elections_ = 0;     // from earlier activations
+  absl::Status raise_obstacle_;
+  int64_t other_unclean_elections_ = 0;  // in latest(), but from before this activation
+  int64_t past_unclean_elections_ = 0;   // from earlier activations
 };
 
 }  // namespace kvorum::controller

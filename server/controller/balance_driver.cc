@@ -26,7 +26,6 @@ void BalanceDriver::Stop() {
   next_round_ = {};
   last_described_.reset();
   sizes_ = {};
-  unstored_outcome_.Clear();
   memory_ = {};
   status_.reset();
   for (const auto& [id, fail] : std::exchange(pending_, {})) {
@@ -38,9 +37,8 @@ void BalanceDriver::Stop() {
 bool BalanceDriver::HasWork() const {
   const BalanceImage& balance = plan_.latest()->balance();
   const v1::BalanceRecord& state = balance.state();
-  return IsPending(StoresOutcomes(*plan_.latest()) ? state.outcome() : unstored_outcome_) ||
-         HasBalanceGoals(state) || balance.HasThrottles() || state.settings().heal_after_ms() > 0 ||
-         state.settings().on_new_broker();
+  return IsPending(state.outcome()) || HasBalanceGoals(state) || balance.HasThrottles() ||
+         state.settings().heal_after_ms() > 0 || state.settings().on_new_broker();
 }
 
 // A round takes about 5 µs for each partition, so planning uses at most a fifth of a core.
@@ -86,13 +84,7 @@ void BalanceDriver::BeforeCommand(Now now, const CommandRequest& command) {
 void BalanceDriver::OnExecuted(const CommandRequest& command,
                                const google::protobuf::Message& /*response*/) {
   const auto* request = std::get_if<v1::AlterBalanceRequest>(&command);
-  if (request == nullptr) {
-    return;
-  }
-  const v1::BalanceChange& change = request->change();
-  UpdateOutcome(change, unstored_outcome_);
-  if (change.action() == v1::BalanceChange::ACTION_CANCEL) {
-    // Below level 8, a cancellation may write no record that would invalidate the current round.
+  if (request != nullptr && request->change().action() == v1::BalanceChange::ACTION_CANCEL) {
     round_id_ = 0;
     finished_.reset();
     memory_.operation = {};
@@ -104,9 +96,6 @@ BalanceInput BalanceDriver::MakeInput(Now now, Plan::ImagePtr image) {
   const CommandContext context = make_context_(now);
   BalanceInput input;
   input.state = CurrentBalance(*image, context.generation);
-  if (!StoresOutcomes(*image)) {
-    *input.state.mutable_outcome() = unstored_outcome_;
-  }
   for (const auto& [id, broker] : image->brokers().brokers) {
     if (const std::optional<int64_t> age = context.liveness.HeartbeatAgeMs(id)) {
       input.heartbeat_ages[id] = std::chrono::milliseconds(*age);
@@ -140,7 +129,6 @@ void BalanceDriver::ApplyRound(Now now, BalanceRound round) {
   if (!plan_.log().CheckGrowth().ok()) {
     round.decisions.new_moves.clear();
   }
-  unstored_outcome_ = round.decisions.outcome.value_or(unstored_outcome_);
   for (const BalanceMove& move : plan_.latest()->balance().state().moves()) {
     const BalanceMemory::Skip* skip = memory_.skipped.Find(KeyOf(move));
     if (skip != nullptr && !skip->is_stall) {  // it was refused

@@ -78,7 +78,6 @@ class BalanceDriver final : public LeaderDuty {
   std::optional<TimePoint> last_described_;
   SizeReports sizes_;
   BalanceMemory memory_;
-  v1::BalanceOutcome unstored_outcome_;  // used while the metadata level cannot store it
   std::shared_ptr<const v1::BalanceStatus> status_;
   std::map<uint64_t, std::function<void(absl::Status)>> pending_;  // fails a request
 };

@@ -13,8 +13,8 @@
 #include "server/base/status_macros.h"
 #include "server/controller/stalled_brokers.h"
 #include "server/metadata/brokers/broker_fencing.h"
-#include "server/metadata/brokers/served_topics.h"
 #include "server/metadata/claims/ephemeral_nodes.h"
+#include "server/metadata/features/features_commands.h"
 #include "server/metadata/record_codec.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/topics/partition_moves.h"
@@ -188,7 +188,7 @@ absl::StatusOr<v1::HeartbeatResponse> BrokerSupervisor::Heartbeat(
   response.set_in_controlled_shutdown(after == BrokerState::kControlledShutdown);
   response.set_should_shutdown(after == BrokerState::kShutdownNow);
   response.set_wants_log_ends(IsHeldBack(id) && !sessions_.HasToldLogEnds(id));
-  response.set_wants_topics(Planned(id).topics.empty() && StoresServedTopics(*plan_.latest()));
+  response.set_wants_topics(Planned(id).topics.empty() && !plan_.latest()->kafka().is_enabled());
   if (after == BrokerState::kShutdownNow) {
     sessions_.Remove(id);  // its next incarnation need not wait for the session to expire
   }
@@ -247,7 +247,9 @@ HeartbeatFacts BrokerSupervisor::GatherFacts(const v1::HeartbeatRequest& request
   // A broker without a working log directory cannot serve clients.
   const bool is_diskless =
       !broker.log_dirs.empty() && broker.offline_log_dirs.size() == broker.log_dirs.size();
-  facts.wants_fence = request.want_fence() || is_diskless || IsHeldBack(broker.id);
+  const bool is_outdated =
+      !ExplainOutdatedBroker(broker, plan_.latest()->features().metadata_level()).empty();
+  facts.wants_fence = request.want_fence() || is_diskless || is_outdated || IsHeldBack(broker.id);
   facts.wants_shutdown = request.want_shutdown();
   facts.is_caught_up = IsCaughtUp(broker, applied) && applied >= target &&
                        !plan_.latest()->brokers().IsStalled(broker.id);

@@ -28,9 +28,10 @@ struct ControllerConfig {
   // How often leaders are elected uncleanly, zero: never; as many at a time.
   Duration unclean_election_interval = std::chrono::seconds(300);
   Duration default_command_timeout = std::chrono::seconds(30);
-  // What an empty log begins with, so that a new cluster has everything this release has; 0:
-  // nothing, it begins at the first level (metadata/metadata_level.h).
+  // The metadata level of a new cluster. With 0, the leader neither writes nor raises a level,
+  // which suits tests that count records.
   int32_t bootstrap_metadata_level = 0;
+  bool accepts_upgrade_changes = false;  // see CheckRaiseKeepsMeaning
   // More pending replies are refused, or twice as many for broker reports. The listeners' budgets
   // are fair among owners, so this default is above their sum.
   size_t max_pending_replies = 100'000;

@@ -6,7 +6,6 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/metadata_level.h"
 
 namespace kvorum::controller {
 
@@ -38,10 +37,6 @@ void RequestHistory::Start(TimePoint now) {
   expired_below_ = Offset(0);
 }
 
-bool RequestHistory::has_owners() const {
-  return plan_.latest()->features().metadata_level() >= kRequestOwnersLevel;
-}
-
 absl::StatusOr<const v1::CompletedRequestRecord*> RequestHistory::Find(
     const RequestIdentity& identity) {
   KVORUM_ASSIGN_OR_RETURN(
@@ -55,8 +50,7 @@ absl::Status RequestHistory::CheckWithinWindow(Now now, const RequestIdentity& i
       !MayBeForgotten(plan_.latest()->requests(), retention_,
                       {.holder = HolderOf(identity.principal, identity.address),
                        .age_ms = options.first_attempt_age_ms(),
-                       .wall_ms = now.wall_ms,
-                       .has_owners = has_owners()})) {
+                       .wall_ms = now.wall_ms})) {
     return absl::OkStatus();
   }
   // A later retry would be older still.
@@ -67,29 +61,14 @@ absl::Status RequestHistory::CheckWithinWindow(Now now, const RequestIdentity& i
                   options.first_attempt_age_ms()));
 }
 
-absl::Status RequestHistory::Remember(Now now, RequestIdentity identity,
+absl::Status RequestHistory::Remember(Now now, const RequestIdentity& identity,
                                       absl::StatusOr<std::string> reply,
                                       std::vector<v1::MetadataRecord>& records) {
-  int32_t level = plan_.latest()->features().metadata_level();
-  for (const v1::MetadataRecord& record : records) {
-    level = LevelFrom(record, level);
-  }
-  const bool with_owners = level >= kRequestOwnersLevel;
-  if (!with_owners) {
-    identity.principal = {};
-    identity.address = {};
-    // After this request's downgrade, its id would collide with that of another principal.
-    if (has_owners() &&
-        plan_.request_index().Find(plan_.latest()->requests(), identity.id).has_value()) {
-      return MakeError(ErrorReason::REQUEST_ID_REUSED,
-                       fmt::format("request_id {} is in use; generate a new one", identity.id));
-    }
-  }
   const Offset offset = plan_.log().log_end_offset() + static_cast<int64_t>(records.size());
   KVORUM_ASSIGN_OR_RETURN(
       v1::MetadataRecord completed,
       CompleteRequest(identity, std::move(reply), {offset, plan_.epoch()}, now.wall_ms));
-  if (auto expired = Forget(now, &completed.completed_request(), with_owners)) {
+  if (auto expired = Forget(now, &completed.completed_request())) {
     records.push_back(*std::move(expired));
     completed.mutable_completed_request()->set_offset(offset.value() + 1);
   }
@@ -98,7 +77,7 @@ absl::Status RequestHistory::Remember(Now now, RequestIdentity identity,
 }
 
 v1::MetadataRecord RequestHistory::IdleRecord(Now now) {
-  if (std::optional<v1::MetadataRecord> expired = Forget(now, nullptr, has_owners())) {
+  if (std::optional<v1::MetadataRecord> expired = Forget(now, nullptr)) {
     return *std::move(expired);
   }
   v1::MetadataRecord record;
@@ -107,14 +86,11 @@ v1::MetadataRecord RequestHistory::IdleRecord(Now now) {
 }
 
 std::optional<v1::MetadataRecord> RequestHistory::Forget(Now now,
-                                                         const v1::CompletedRequestRecord* added,
-                                                         bool with_owners) {
+                                                         const v1::CompletedRequestRecord* added) {
   const Offset aged_below = ages_.AgedBelow(now.now, plan_.log().log_end_offset());
-  std::optional<v1::MetadataRecord> record =
-      ExpireRequests(plan_.latest()->requests(), retention_,
-                     {.added = added,
-                      .aged_below = aged_below > expired_below_ ? aged_below : Offset(0),
-                      .has_owners = with_owners});
+  std::optional<v1::MetadataRecord> record = ExpireRequests(
+      plan_.latest()->requests(), retention_,
+      {.added = added, .aged_below = aged_below > expired_below_ ? aged_below : Offset(0)});
   if (!record.has_value() || record->expire_requests().below_offset() == 0) {
     expired_below_ = aged_below;
   }

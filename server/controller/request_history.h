@@ -38,9 +38,6 @@ class RequestHistory {
 
   void Start(TimePoint now);
 
-  // Returns true if the metadata level has request ids that belong to principals.
-  bool has_owners() const;
-
   // Returns the record of the first attempt, or null if there is none. Returns REQUEST_ID_REUSED if
   // a different request used the id. The record is valid until the next call.
   absl::StatusOr<const v1::CompletedRequestRecord*> Find(const RequestIdentity& identity);
@@ -51,15 +48,14 @@ class RequestHistory {
                                  const v1::WriteOptions& options) const;
 
   // Appends the record that a retry will find to the request's `records`.
-  absl::Status Remember(Now now, RequestIdentity identity, absl::StatusOr<std::string> reply,
+  absl::Status Remember(Now now, const RequestIdentity& identity, absl::StatusOr<std::string> reply,
                         std::vector<v1::MetadataRecord>& records);
 
   // Returns the record to append to an idle log. It expires old requests, if there are any.
   v1::MetadataRecord IdleRecord(Now now);
 
  private:
-  std::optional<v1::MetadataRecord> Forget(Now now, const v1::CompletedRequestRecord* added,
-                                           bool with_owners);
+  std::optional<v1::MetadataRecord> Forget(Now now, const v1::CompletedRequestRecord* added);
 
   const RequestRetention retention_;
   const Plan& plan_;

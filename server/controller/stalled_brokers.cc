@@ -5,11 +5,7 @@ namespace kvorum::controller {
 std::vector<v1::MetadataRecord> UpdateStalledBrokers(const MetadataImage& image,
                                                      const BrokerSessions& sessions,
                                                      BrokerId broker, bool has_opted_in) {
-  const bool is_kafka = image.kafka().is_enabled();
-  const int32_t level = image.features().metadata_level();
-  // Earlier releases would never remove a gRPC broker from the list.
-  const bool is_tracked =
-      is_kafka ? level >= kStalledBrokersLevel : has_opted_in && level >= kClaimsLevel;
+  const bool is_tracked = image.kafka().is_enabled() || has_opted_in;
   if (!is_tracked && image.brokers().stalled.empty()) {
     return {};
   }

@@ -232,7 +232,7 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::AppendRetr
   }
   absl::StatusOr<std::string> reply = std::string();
   if (decided.ok()) {
-    reply = EncodeReply<Request>(decided->response, admission);
+    reply = EncodeStoredReply<Request>(decided->response, admission.authorization.items);
   } else {
     reply = decided.status();
   }
@@ -243,14 +243,6 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::AppendRetr
   }
   plan_.AppendBatch(now, std::move(records));
   return decided;
-}
-
-template <typename Request, typename Response>
-std::string ActiveController::EncodeReply(const Response& response,
-                                          const Admission& admission) const {
-  return requests_.has_owners()  // older controllers cannot restore refused items
-             ? EncodeStoredReply<Request>(response, admission.authorization.items)
-             : response.SerializeAsString();
 }
 
 template <typename Response, typename Request>
@@ -268,7 +260,9 @@ absl::StatusOr<ActiveController::Decided<Response>> ActiveController::Append(
   if (!result.records.empty() && !request.options().validate_only()) {
     if (identity.has_value()) {
       KVORUM_RETURN_IF_ERROR(requests_.Remember(
-          now, *identity, EncodeReply<Request>(result.response, admission), result.records));
+          now, *identity,
+          EncodeStoredReply<Request>(result.response, admission.authorization.items),
+          result.records));
     }
     audit_.NotePolicyWarnings(admission.context.caller.get(), admission.account.policy_warnings,
                               log_.log_end_offset());
@@ -316,8 +310,7 @@ absl::StatusOr<CommandResult<Response>> ActiveController::Decide(Now now, const 
         ErrorReason::POLICY_VIOLATION,
         "the request can exceed the 8 MiB that Kafka brokers accept in one batch; split it");
   }
-  AddReason(request, admission.context.caller.get(), image.features().metadata_level(),
-            result.records);
+  AddReason(request, admission.context.caller.get(), result.records);
   KVORUM_RETURN_IF_ERROR(CheckLevelAllows(result.records, image.features().metadata_level()));
   return result;
 }

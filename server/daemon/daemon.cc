@@ -104,6 +104,7 @@ NodeConfig MakeNodeConfig(const ServerConfig& config, const MetaProperties& prop
   node.controller.unclean_election_interval = config.unclean_leader_election_interval;
   node.controller.default_command_timeout = config.request_timeout;
   node.controller.bootstrap_metadata_level = kMaxMetadataLevel;
+  node.controller.accepts_upgrade_changes = config.accept_upgrade_changes;
   return node;
 }
 

@@ -60,7 +60,10 @@ void MetadataDelta::FollowMinInsync(const Record& record, const std::string* val
   }
 }
 
+// Only the logs of earlier releases have levels below kMinMetadataLevel, and downgrades to them.
 void MetadataDelta::ReplayFeatureLevel(const v1::FeatureLevelRecord& record, Offset offset) {
+  constexpr int32_t kRequestOwnersLevel = 6;
+  constexpr int32_t kAclRangesLevel = 6;
   const bool had_stats = Get<FeaturesImage>().metadata_level() >= kStoreLevel;
   ReplayInItsDomain(record, offset);
   if (had_stats && Get<FeaturesImage>().metadata_level() < kStoreLevel) {

@@ -33,19 +33,15 @@ struct VoterLevels {
   std::optional<KafkaProfile> profile = std::nullopt;  // set if it has reported Kafka's files
 };
 
-// The lowest level whose readers know `record` with all its fields. A new field of an old kind is
-// added here.
+// Returns the lowest writable level whose readers know `record` with all its fields. Add each new
+// field of an existing record here.
 int32_t MinMetadataLevel(const v1::MetadataRecord& record);
-
-// What is finalized from `record` on, where `level` was before.
-int32_t LevelFrom(const v1::MetadataRecord& record, int32_t level);
 
 // OK if `level`, or what the records before it set, has each of `records`. Else
 // UNSUPPORTED_VERSION.
 absl::Status CheckLevelAllows(const std::vector<v1::MetadataRecord>& records, int32_t level);
 
-// The lowest level that could hold `image`: what a downgrade must not go below. Counts domains,
-// brokers and partitions on the move, not what is in them.
+// Returns the lowest writable level that can hold `image`. A downgrade must not go below it.
 int32_t MetadataLevelInUse(const MetadataImage& image);
 
 }  // namespace kvorum

@@ -14,8 +14,7 @@ namespace kvorum {
 
 // One batch is one commit: written, replicated, applied and streamed whole (KAFKA-14204).
 inline constexpr size_t kMaxRecordsPerBatch = 10'000;
-// Of a batch that makes topics, from kNewTopicsLevel on: 10,000 partitions, and beside them 1,000
-// topics with 10,000 configs.
+// Of a batch that creates topics: 10,000 partitions, and 1,000 topics with 10,000 configs.
 inline constexpr size_t kMaxRecordsOfNewTopics = 21'000;
 inline constexpr size_t kMaxBatchBytes = size_t{4} << 20;  // of its public records
 // What a batch may carry for controllers only, on top: a session, a lock number, a reason, an

@@ -121,74 +121,31 @@ decltype(auto) VisitRecord(const v1::MetadataRecord& record, Visitor&& visitor) 
   KVORUM_CHECK(false, "record without content");
 }
 
-// The levels of the log's own language, feature "metadata.version". A record is only written when
-// the finalized level has it, so that no controller or broker meets one that it does not know.
+// The levels of the feature "metadata.version". A record is written only if the finalized level has
+// it, so that no controller or broker reads a record that it does not know.
 enum MetadataLevel : int32_t {
-  kFirstLevel = 1,  // brokers, topics, partitions, entries: what a log without any level has
-  // Configs, quotas, access control, credentials, features, producer ids; brokers' features,
-  // entries' namespaces and owners.
-  kSettingsLevel = 2,
-  kReasonsLevel = 3,  // the reasons that mutations are sent with
-  // Replicas that a move has added and, with another target, removes again.
-  kMovesLevel = 4,
-  kNewTopicsLevel = 4,       // kMaxRecordsOfNewTopics in a batch
-  kSecretsLevel = 4,         // configs that may be secrets
-  kEntryAclsLevel = 4,       // access control of entries
-  kCallersLevel = 4,         // who asked for a mutation
-  kSessionsLevel = 5,        // sessions of clients, their entries, locks
-  kRequestOwnersLevel = 6,   // request ids that belong to a principal
-  kKafkaLevel = 6,           // the Kafka records, and the fields that Kafka brokers need
-  kBlocksLevel = 6,          // blocked principals
-  kAclRangesLevel = 6,       // CIDR ranges as the hosts of ACLs
-  kElectionRulesLevel = 7,   // see ElectionRules
-  kKafkaEpochLevel = 7,      // KafkaClusterRecord.epoch and the fields after it
-  kTwoPhaseCommitLevel = 7,  // the ACL operation TWO_PHASE_COMMIT
-  kPoliciesLevel = 7,        // topic policies
-  kStalledBrokersLevel = 7,  // StalledBrokersRecord
-  kBalanceLevel = 7,         // BalanceRecord
-  kKafkaHintsLevel = 8,      // the hints in partition records
-  kKafkaHistoryLevel = 8,    // KafkaHistoryRecord
-  kBalanceOutcomeLevel = 8,  // outcomes, excluded topics and requested rates in BalanceRecord
-  kClaimsLevel = 8,          // exclusive topics, leases and claims
-  kServicesLevel = 9,        // the topics of brokers, ephemeral nodes and prepared moves
-  kPlacementLevel = 10,      // capacities, and the configs for parking, loads and standbys
-  kStoreLevel = 10,          // large values, and the statistics, expiry and limits of entries
-  kTenantsLevel = 11,        // tenants
+  kFirstLevel = 1,  // the level of a log that has no level record
+  kStoreLevel = 10,
+  kTenantsLevel = 11,
   // Records and fields that keep tenants apart from each other.
   kTenantIsolationLevel = 12,
 };
-inline constexpr int32_t kMinMetadataLevel = kFirstLevel;
+// The levels at which this release writes. It replays the lower ones, and raises them before its
+// first write (features/level_raise.h).
+inline constexpr int32_t kMinMetadataLevel = kStoreLevel;
 inline constexpr int32_t kMaxMetadataLevel = kTenantIsolationLevel;
 
-// What a cluster may hold from each level on, from the first: a downgrade below it would lose that.
+// The metadata that prevents a downgrade, for each level above kMinMetadataLevel.
 inline constexpr std::array kHeldFromLevel = {
-    "brokers, topics, partitions, entries",
-    "configs, quotas, access control, credentials, producer ids, features, entries with a "
-    "namespace or an owner",
-    "",
-    "reassignments whose target was changed, configs that only brokers know, access control of "
-    "entries",
-    "sessions, the numbers of locks",
-    "blocked principals, ACLs for CIDR ranges, or Kafka support, which cannot be turned off",
-    "Kafka support that was enabled at this level, offline Kafka partitions, stalled brokers, "
-    "min.insync.replicas "
-    "of single brokers, ACLs for TWO_PHASE_COMMIT, topic policies, balancing goals or settings",
-    "exclusive topics, leases, "
-    "excluded topics, throttled reassignments or the last outcome of balancing, or "
-    "the history of a Kafka cluster, which cannot be deleted",
-    "registrations with topics or a name, leases of nodes that prepare for moves, moves of "
-    "exclusive partitions, or the config levelling.delay.ms",
-    "nodes with a capacity, configs for parking, loads or standbys, "
-    "values above 64 KiB, entries with a time to live, or changed limits of the store",
     "tenants",
     "settings of tenants that level 11 cannot store",
 };
-static_assert(kHeldFromLevel.size() == kMaxMetadataLevel);
+static_assert(kHeldFromLevel.size() == kMaxMetadataLevel - kMinMetadataLevel);
 
 // What is so of a kind of record.
 struct RecordTraits {
   // The level that has it. Fields that came later have theirs in metadata_level.h.
-  int32_t since = kFirstLevel;
+  int32_t since = kMinMetadataLevel;
   // For controllers only: replicated and in their snapshots, never on a stream.
   bool is_private = false;
   // The right on the cluster with which others than brokers may subscribe to it. Without one only
@@ -211,52 +168,41 @@ constexpr RecordTraits TraitsOf(v1::MetadataRecord::RecordCase kind) {
     case v1::MetadataRecord::kPartitionChange:
     case v1::MetadataRecord::kEntry:
     case v1::MetadataRecord::kRemoveEntry:
-      return {.since = kFirstLevel};
     case v1::MetadataRecord::kConfig:
     case v1::MetadataRecord::kRemoveConfig:
     case v1::MetadataRecord::kUserScramCredential:
     case v1::MetadataRecord::kRemoveUserScramCredential:
     case v1::MetadataRecord::kFeatureLevel:
-      return {.since = kSettingsLevel};
+      return {};
     case v1::MetadataRecord::kClientQuota:
     case v1::MetadataRecord::kRemoveClientQuota:
-      return {.since = kSettingsLevel, .seen_with = v1::ACL_OPERATION_DESCRIBE_CONFIGS};
+      return {.seen_with = v1::ACL_OPERATION_DESCRIBE_CONFIGS};
     case v1::MetadataRecord::kAccessControlEntry:
     case v1::MetadataRecord::kRemoveAccessControlEntry:
     case v1::MetadataRecord::kProducerIds:
-      return {.since = kSettingsLevel, .seen_with = v1::ACL_OPERATION_DESCRIBE};
+      return {.seen_with = v1::ACL_OPERATION_DESCRIBE};
     case v1::MetadataRecord::kCompletedRequest:
     case v1::MetadataRecord::kExpireRequests:
-      return {.since = kFirstLevel, .is_private = true};
     case v1::MetadataRecord::kWriteReason:
-      return {.since = kReasonsLevel, .is_private = true};
     case v1::MetadataRecord::kSession:
     case v1::MetadataRecord::kRemoveSession:
     case v1::MetadataRecord::kLockNumber:
-      return {.since = kSessionsLevel, .is_private = true};
     case v1::MetadataRecord::kLease:
     case v1::MetadataRecord::kRemoveLease:
     case v1::MetadataRecord::kClaims:
     case v1::MetadataRecord::kClaimGeneration:
-      return {.since = kClaimsLevel, .is_private = true};
     case v1::MetadataRecord::kKafkaCluster:
     case v1::MetadataRecord::kKafkaQuorum:
-      return {.since = kKafkaLevel, .is_private = true};
     case v1::MetadataRecord::kBlock:
     case v1::MetadataRecord::kRemoveBlock:
-      return {.since = kBlocksLevel, .is_private = true};
     case v1::MetadataRecord::kTopicPolicy:
     case v1::MetadataRecord::kRemoveTopicPolicy:
-      return {.since = kPoliciesLevel, .is_private = true};
     case v1::MetadataRecord::kStalledBrokers:
-      return {.since = kStalledBrokersLevel, .is_private = true};
     case v1::MetadataRecord::kBalance:
-      return {.since = kBalanceLevel, .is_private = true};
     case v1::MetadataRecord::kKafkaHistory:
-      return {.since = kKafkaHistoryLevel, .is_private = true};
     case v1::MetadataRecord::kExpiryClock:
     case v1::MetadataRecord::kEntryLimits:
-      return {.since = kStoreLevel, .is_private = true};
+      return {.is_private = true};
     case v1::MetadataRecord::kTenant:
     case v1::MetadataRecord::kRemoveTenant:
     case v1::MetadataRecord::kTenantRevision:

@@ -11,7 +11,6 @@
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/metadata_delta.h"
-#include "server/metadata/metadata_level.h"
 #include "server/metadata/topics/election_rules.h"
 
 namespace kvorum {
@@ -132,14 +131,6 @@ absl::StatusOr<bool> RestoreRecord(const RestoreJumps& jumps, v1::MetadataRecord
 absl::StatusOr<std::shared_ptr<const MetadataImage>> RestoredImage(
     const std::shared_ptr<const MetadataImage>& backup, RestoredBrokers brokers,
     int64_t restore_time_s) {
-  const int32_t level = backup->features().metadata_level();
-  const bool has_settings = level >= kSettingsLevel;
-  if (brokers == RestoredBrokers::kHeldBack && !has_settings) {
-    return MakeError(ErrorReason::UNSUPPORTED_VERSION,
-                     fmt::format("the backup is at {} {}, which cannot hold brokers back; restore "
-                                 "it with brokers allowed to serve immediately",
-                                 kMetadataVersionFeature, level));
-  }
   Provenance provenance = backup->provenance();
   const RestoreJumps jumps = JumpsAt(restore_time_s, provenance);
   if (!CanAdd(provenance.end_offset.value(), jumps.offsets) ||
@@ -160,7 +151,7 @@ absl::StatusOr<std::shared_ptr<const MetadataImage>> RestoredImage(
       delta.Replay(record, last);
     }
   }
-  if (has_settings && !backup->producer_ids().last_block.has_value()) {
+  if (!backup->producer_ids().last_block.has_value()) {
     delta.Replay(FirstProducerIds(jumps), last);
   }
   if (brokers == RestoredBrokers::kHeldBack) {

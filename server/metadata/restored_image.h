@@ -28,8 +28,7 @@ enum class RestoredBrokers {
 // Returns the initial image of a cluster that is restored from `backup`. No partition has a leader,
 // because the other replicas would truncate their logs to match it. The leader in the backup may be
 // elected again and must then recover (KIP-704). Every broker is fenced and must register again,
-// and ephemeral entries are dropped. Returns UNSUPPORTED_VERSION if the metadata level cannot hold
-// brokers back, and LIMIT_EXCEEDED if epochs or offsets are exhausted.
+// and ephemeral entries are dropped. Returns LIMIT_EXCEEDED if epochs or offsets are exhausted.
 //
 // If `restore_time_s` is not 0, the jumps also grow with the backup's age at that Unix time. Kafka
 // has no generations, so only this keeps a second restore of one backup ahead of the first.

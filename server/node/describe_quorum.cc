@@ -4,6 +4,7 @@
 
 #include "server/metadata/brokers/broker_fencing.h"
 #include "server/metadata/brokers/served_topics.h"
+#include "server/metadata/features/features_commands.h"
 #include "server/metadata/restored_image.h"
 #include "server/node/describe_store.h"
 
@@ -109,6 +110,18 @@ int64_t CountReplicated(const TopicsImage& topics, PartitionTrait trait) {
   return count;
 }
 
+std::map<BrokerId, std::string> RefusedBrokers(const MetadataImage& image,
+                                               const BrokerLiveness& liveness) {
+  std::map<BrokerId, std::string> reasons = liveness.Refusals();
+  for (const auto& [id, broker] : image.brokers().brokers) {
+    if (std::string reason = ExplainOutdatedBroker(*broker, image.features().metadata_level());
+        !reason.empty()) {
+      reasons.emplace(id, std::move(reason));
+    }
+  }
+  return reasons;
+}
+
 }  // namespace
 
 v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLiveness& liveness,
@@ -136,7 +149,7 @@ v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLi
       status.add_stalled_brokers(id.value());
     }
   }
-  for (const auto& [id, reason] : liveness.Refusals()) {
+  for (const auto& [id, reason] : RefusedBrokers(image, liveness)) {
     v1::DataPlaneStatus::RefusedBroker& refused = *status.add_refused_brokers();
     refused.set_broker_id(id.value());
     refused.set_reason(reason);
@@ -149,8 +162,6 @@ v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLi
   status.set_under_min_isr_partition_count(CountReplicated(topics, PartitionTrait::kUnderMinIsr));
   status.set_unfencing_disabled(AreBrokersHeldBack(image.configs()));
   status.set_kafka_listener_delay_ms(liveness.ListenerOverload() / std::chrono::milliseconds(1));
-  status.set_lacks_kafka_history(image.kafka().is_enabled() &&
-                                 image.features().metadata_level() < kKafkaHistoryLevel);
   AddFillingNamespaces(image, status);
   AddFillingSessions(image, status);
   status.set_kafka_listener_held(image.kafka().IsHeld(generation));

@@ -326,7 +326,9 @@ void Node::MaybeActivate(Now now) {
                "applied {} of {} at the activation of epoch {}", applier_.applied_end(),
                core_.log_end_offset(), won_->epoch);
   controller_.Activate(now, won_->epoch, applier_.image());
-  ports_.observer.OnActiveController(won_->epoch, true);
+  if (controller_.is_active()) {
+    ports_.observer.OnActiveController(won_->epoch, true);
+  }
 }
 
 // --- from time and the operator ---

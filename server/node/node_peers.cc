@@ -31,6 +31,9 @@ void Node::HandleRaftRequest(Now now, raft::RaftRequest request,
       peers_.NoteLoading(header.sender, fetch->is_loading);
       peers_.NoteProfile(header.sender, fetch->kafka_profile, core_.voters());
       MaybePromote(now, *fetch);
+      if (!controller_.raise_obstacle().ok()) {
+        MaybeActivate(now);  // the sender may have been upgraded
+      }
     }
   }
   const raft::RequestToken token =

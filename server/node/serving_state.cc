@@ -89,6 +89,10 @@ absl::Status ServingState::NotLeader() const {
                      "the disk of this controller is full, and no controller with free space can "
                      "take over; free up space or enlarge the disk. Reads still work");
   }
+  if (const absl::Status& obstacle = facts_.controller.raise_obstacle();
+      core.is_leader() && !obstacle.ok()) {
+    return MakeError(ErrorReason::LEADER_NOT_AVAILABLE, MessageOf(obstacle));
+  }
   if (!leader.has_value() || leader == facts_.config.self.node_id) {
     return MakeError(
         ErrorReason::LEADER_NOT_AVAILABLE,

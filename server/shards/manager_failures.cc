@@ -66,11 +66,6 @@ void AddDeclinedPartitions(const MetadataImage& image, const DeclineBackoffs& de
 
 }  // namespace
 
-// At level 8, a partition cannot be without a node while nodes run, and moves are not prepared.
-bool ShardManager::AppliesFailureRules() const {
-  return image().features().metadata_level() >= kServicesLevel;
-}
-
 void ShardManager::AfterAppend(TimePoint now) {
   for (const BrokerEpoch epoch : std::exchange(arrived_, {})) {
     const v1::LeaseRecord& lease = *image().claims().FindLease(epoch);
@@ -109,8 +104,7 @@ bool ShardManager::NoteProgress(TimePoint now, const v1::LeaseRecord& lease,
       marked_.insert(partition.topic_id);
     }
   }
-  if (!node.is_proven &&
-      (!AppliesFailureRules() || HasNothingToTry(image(), *failures_, reports_, lease))) {
+  if (!node.is_proven && HasNothingToTry(image(), *failures_, reports_, lease)) {
     failures_->SetProven(epoch);
   }
   response.set_is_proven(node.is_proven);

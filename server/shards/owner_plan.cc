@@ -231,8 +231,7 @@ MoveCause OwnerPlan::CauseOfLeaving(int32_t index, BrokerId from) {
 
 PartitionTarget OwnerPlan::StateFor(BrokerId owner, int32_t index,
                                     const Partition& partition) const {
-  if (owner == kNoOwner || owner == partition.leader || !IsLedByClaimant(index, partition) ||
-      image.features().metadata_level() < kServicesLevel) {
+  if (owner == kNoOwner || owner == partition.leader || !IsLedByClaimant(index, partition)) {
     return AssignedTo(owner, partition);
   }
   return MovingTo(owner, partition,
@@ -243,11 +242,6 @@ void OwnerPlan::AddRecords() {
   for (const auto& [index, partition] : topic.partitions) {
     const BrokerId owner = owners[index];
     if (owner == partition.leader && !partition.is_reassigning()) {
-      continue;
-    }
-    // At level 8, an unassigned partition can still name its last owner.
-    if (owner == kNoOwner && partition.isr.empty() &&
-        image.features().metadata_level() < kServicesLevel) {
       continue;
     }
     if (auto record = ChangePartition({{topic.id, index}, partition, topic},

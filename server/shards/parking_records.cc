@@ -34,9 +34,6 @@ std::vector<v1::MetadataRecord> UpdateParking(const MetadataImage& image, const 
                                               const std::set<int32_t>& kept) {
   // A partition that these configs cannot take is still held back, but only by this leader.
   constexpr size_t kMaxParked = kMaxConfigValueBytes / sizeof("9999");
-  if (image.features().metadata_level() < kPlacementLevel) {
-    return {};
-  }
   const std::set<int32_t> parked_before = ParkedPartitions(image, topic);
   const std::set<int32_t> own_before = ParkedByController(image, topic);
   std::set<int32_t> parked = parked_before;

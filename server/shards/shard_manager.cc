@@ -369,7 +369,7 @@ AssignmentHints ShardManager::TakeHints(TimePoint now, const Topic& topic) {
                         .reports = reports_,
                         .delays_levelling = delays_.MustWait(now, image(), topic),
                         .awaits_more_nodes = settings.levelling_delay > Duration::zero(),
-                        .failures = AppliesFailureRules() ? failures_.get() : nullptr,
+                        .failures = failures_.get(),
                         .now = now,
                         .chosen = memory.chosen,
                         .recalled = std::exchange(memory.recalled, {}),

@@ -106,7 +106,6 @@ class ShardManager final : public controller::LeaderDuty {
   // Forgets the crashes of the partitions that an operator parks or releases.
   void NoteParkingByOperator(const v1::AlterConfigsRequest& request,
                              const v1::AlterConfigsResponse& response);
-  bool AppliesFailureRules() const;
   // Counts the crash of a node that reports its own failure, once.
   void NoteFailure(TimePoint now, BrokerEpoch epoch);
   void ForgetReleasedPartitions(const Topic& topic);

@@ -26,11 +26,9 @@ def needs_fixed_ids(test):
 
 
 class Scenario(unittest.TestCase):
-    def start(self, *leases, size=1, flags=FLAGS, traits="", level=None):
+    def start(self, *leases, size=1, flags=FLAGS, traits=""):
         self.quorum = self.enterContext(Quorum(BIN, size=size, flags=flags))
         self.fleet = Fleet(self.quorum)
-        if level:
-            self.quorum.ctl("feature", "downgrade", f"metadata.version={level}", "--yes")
         return [self.fleet.add(LANGUAGE, lease, traits=traits) for lease in leases]
 
     def tearDown(self):
@@ -188,7 +186,7 @@ class NodeTest(Scenario):
 class SlowCallbackTest(Scenario):
     @needs_fixed_ids
     def test_a_queue_of_slow_callbacks_does_not_end_the_lease(self):
-        [a] = self.start(SHORT_LEASE_S, level=8)
+        [a] = self.start(SHORT_LEASE_S)
         self.fleet.create_shards(40)
         self.fleet.await_shares(a, count=40)
         a.ask("delay", "lost", 400)  # for 20 moves, that is more than two leases
@@ -198,7 +196,6 @@ class SlowCallbackTest(Scenario):
         a.stop()
         self.fleet.await_shares(b, count=40)
         self.assert_orderly_moves(40)
-        self.quorum.ctl("feature", "upgrade", "metadata.version=9")
         self.until(lambda: [each["topics"] for each in self.quorum.ctl("broker", "list")["brokers"]]
                    == [[], ["shards"], [], ["counters"]])
 

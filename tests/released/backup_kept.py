@@ -13,7 +13,7 @@ import tempfile
 from pathlib import Path
 from typing import Any, Iterator
 
-from data_kept import missing
+from data_kept import missing, read_answers, try_write
 from programs import Controller, released_data
 
 KEPT = ("entry", "config", "quota", "acl", "credential", "feature")
@@ -65,11 +65,12 @@ def lost(programs: Path, backup: Path, data: Path, answers: dict[str, object]) -
             if answer is None:
                 new = None if run.returncode != 0 and "UNKNOWN_KEY" in run.stdout + run.stderr else new
             yield from missing(answer, new, f"{backup.name}: {question}")
+        yield from try_write(controller)
 
 
 def main(bin_dir: str, released_dir: str) -> int:
     released, programs = Path(released_dir), Path(bin_dir)
-    answers = json.loads((released / "answers.json").read_text(encoding="utf-8"))
+    answers = read_answers(released)
     kept = without_sessions({question: answer for question, answer in answers.items() if question.startswith(KEPT)})
     differences: list[str] = []
     with tempfile.TemporaryDirectory() as scratch:

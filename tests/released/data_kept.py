@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """Starts the current controller on a release's data, and checks that the recorded queries get the same answers.
 
+The controller must then accept a write.
+
 Usage: data_kept.py BIN_DIR RELEASED_DIR
 """
 import json
@@ -13,7 +15,35 @@ from programs import Controller, released_data
 
 # These fields hold ages, remaining times, the position of a read, or values that can grow between releases.
 VOLATILE = {"last_heartbeat_age_ms", "expires_in", "header", "position", "max_level", "supported_max_level",
-            "max_supported_level"}
+            "max_supported_level", "min_supported_level"}
+LOWEST_LEVEL = 10  # to which a leader raises metadata.version
+NO_OWNER = 2**31 - 1
+
+
+def forget_placeholders(answers: dict[str, Any]) -> None:
+    """Level 8 gave a partition without an owner any broker as its replica. The raise unassigns it."""
+    for partition in answers.get("topic get unserved", {}).get("partitions", []):
+        if partition["leader"] == -1 and partition["replicas"] != [NO_OWNER]:
+            for broker in answers["broker list"]["brokers"]:
+                broker["replica_count"] -= broker["broker_id"] in partition["replicas"]
+            partition.update(replicas=[NO_OWNER], leader_epoch=partition["leader_epoch"] + 1,
+                             partition_epoch=partition["partition_epoch"] + 1)
+
+
+def read_answers(released: Path) -> dict[str, Any]:
+    answers: dict[str, Any] = json.loads((released / "answers.json").read_text(encoding="utf-8"))
+    forget_placeholders(answers)
+    for answer in answers.values():
+        for feature in answer.get("features", []):
+            if feature["name"] == "metadata.version":
+                feature["finalized_level"] = max(feature["finalized_level"], LOWEST_LEVEL)
+    return answers
+
+
+def try_write(controller: Controller) -> Iterator[str]:
+    run = controller.ask("config set --broker-default log.retention.ms=86400001")
+    if run.returncode != 0:
+        yield f"a write fails: {run.stdout.strip()[:200]} {run.stderr.strip()[:200]}"
 
 
 def missing(old: Any, new: Any, where: str) -> Iterator[str]:
@@ -32,7 +62,7 @@ def missing(old: Any, new: Any, where: str) -> Iterator[str]:
 
 def main(bin_dir: str, released_dir: str) -> int:
     released, programs = Path(released_dir), Path(bin_dir)
-    answers = json.loads((released / "answers.json").read_text(encoding="utf-8"))
+    answers = read_answers(released)
     differences: list[str] = []
     with released_data(released) as data:
         with Controller(programs, data) as controller:
@@ -42,6 +72,7 @@ def main(bin_dir: str, released_dir: str) -> int:
                     differences.append(f"{question}: exit {run.returncode}: {run.stderr.strip()[:200]}")
                 else:
                     differences += missing(old, json.loads(run.stdout), question)
+            differences += try_write(controller)
         verified = subprocess.run([str(programs / "kvorumd"), "verify", "--data-dir", str(data)],
                                   capture_output=True, text=True, check=False)
         if verified.returncode != 0:

@@ -40,8 +40,6 @@ class DomainClient {
   controller::Command DrawOperation();
   controller::Command DrawTransaction();
   controller::Command DrawEntry();
-  // Runs without level 10 draw none of these, so that their seeds keep their meaning.
-  bool has_store() const { return world_.options.highest_metadata_level >= kStoreLevel; }
   controller::Command DrawStoreWrite(const std::string& name_space, const std::string& key);
   void DrawPrecondition(v1::CommitRequest& transaction);
   v1::KeyRange DrawRange(const std::string& name_space);

@@ -59,7 +59,7 @@ controller::Command DomainClient::DrawTransaction() {
   if (transaction.operations().empty()) {
     return DrawEntry();
   }
-  if (has_store() && random_.OneIn(1, 2)) {
+  if (random_.OneIn(1, 2)) {
     DrawPrecondition(transaction);
   }
   return transaction;
@@ -98,7 +98,7 @@ controller::Command DomainClient::DrawEntry() {
   const std::string name_space = random_.OneIn(1, 2) ? Draw("n", 3) : "";
   // No key is in two namespaces: RecordIndex does not tell them apart.
   const std::string key = fmt::format("model/{}/{}", name_space, random_.Below(4));
-  if (has_store() && random_.OneIn(1, 3)) {
+  if (random_.OneIn(1, 3)) {
     return DrawStoreWrite(name_space, key);
   }
   const bool has_version = random_.OneIn(1, 3);
@@ -341,12 +341,11 @@ controller::Command DomainClient::DrawFeatures() {
   };
   const uint64_t which = random_.Below(5);
   if (which < 3) {
-    // Up more often: most of what this client does needs it.
     const int32_t current = features.metadata_level();
     add(kMetadataVersionFeature, current,
         random_.OneIn(1, 3) ? current - 1
                             : static_cast<int32_t>(
-                                  random_.Between(current, world_.options.highest_metadata_level)));
+                                  random_.Between(current, kMaxMetadataLevel)));
   }
   if (which > 1 && world_.options.kafka) {
     const KafkaFeature& feature = kKafkaFeatures[random_.Below(kKafkaFeatures.size())];

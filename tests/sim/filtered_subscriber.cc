@@ -258,13 +258,10 @@ void FilteredSubscriber::Subscribe() {
     request.set_resume_filter_id(held_.filter_id);
   }
   earliest_start_ = Offset(0);
-  // Runs without level 10 use neither option, so that their seeds keep their meaning.
-  if (world_.options.highest_metadata_level >= kStoreLevel) {
-    request.set_skip_empty_commits(random_.OneIn(2, 3));
-    if (!held_.position.has_value() && !is_calm_ && random_.OneIn(1, 2)) {
-      request.mutable_start();
-      earliest_start_ = world_.ghost.end_offset();
-    }
+  request.set_skip_empty_commits(random_.OneIn(2, 3));
+  if (!held_.position.has_value() && !is_calm_ && random_.OneIn(1, 2)) {
+    request.mutable_start();
+    earliest_start_ = world_.ghost.end_offset();
   }
   stream_ = std::make_shared<SimStream>(world_, process->id(), actor(), random_.Fork());
   stream_->Connect(this);

@@ -141,7 +141,7 @@ void DrawHurriedSnapshots(SimOptions& options) {
 void AdaptToKafka(SimOptions& options) {
   options.kafka = true;
   options.first_broker_id = 100;
-  options.bootstrap_metadata_level = options.highest_metadata_level = kMaxMetadataLevel;
+  options.bootstrap_metadata_level = kMaxMetadataLevel;
   options.judges_callers = false;  // a node with authorization refuses the Kafka listener
   // Each broker compares its whole image after every Fetch, which would be too slow.
   options.workload.large_commands = false;
@@ -210,12 +210,10 @@ SimOptions DrawOptions(uint64_t seed, Duration fault_phase, bool kafka) {
     options.quorum_change_interval = LogUniformMs(random, 300, 5000);
   }
   options.workload.broker_features = random.OneIn(2, 3);
-  // The other seeds include the regressions that were found before level 6, and keep their meaning.
-  const int32_t highest =
-      seed % 5 == 0 || seed % 5 == 2 ? kMaxMetadataLevel : int32_t{kSessionsLevel};
-  options.highest_metadata_level = highest;
   options.bootstrap_metadata_level =
-      random.OneIn(3, 4) ? highest : static_cast<int32_t>(random.Between(0, highest - 1));
+      random.OneIn(3, 4)
+          ? kMaxMetadataLevel
+          : static_cast<int32_t>(random.Between(kMinMetadataLevel, kMaxMetadataLevel - 1));
   options.lock_clients = seed % 4 == 2 ? 3 : 0;
   DrawSubscribers(options);
   DrawWaitsAndLists(options);
@@ -249,7 +247,7 @@ std::string ToText(const SimOptions& options) {
       "large={} liveness={} reencode={} snapshot_bytes={} snapshot_ms={} retention_bytes={} "
       "retention_ms={} kept={} chunk_bytes={} quorum_change_ms={} hesitant={} features={} waits={} "
       "pages={} judges={} locks={} "
-      "level={} highest_level={} kafka={}",
+      "level={} kafka={}",
       options.voters, options.observers, options.brokers, options.workload.clients,
       options.filtered_subscribers, options.session_clients, options.filtered_tail_max_bytes,
       ms(options.filter_linger), ms(options.election_timeout), ms(options.fetch_timeout),
@@ -268,7 +266,7 @@ std::string ToText(const SimOptions& options) {
       options.snapshots.chunk_bytes, ms(options.quorum_change_interval),
       options.hesitant_successors, options.workload.broker_features, options.workload.waits,
       options.workload.lists_by_pages, options.judges_callers, options.lock_clients,
-      options.bootstrap_metadata_level, options.highest_metadata_level, options.kafka);
+      options.bootstrap_metadata_level, options.kafka);
 }
 
 }  // namespace kvorum::sim

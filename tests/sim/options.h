@@ -101,7 +101,6 @@ struct SimOptions {
   uint32_t fetch_max_bytes = 0;
   Duration broker_session_timeout{};
   int32_t bootstrap_metadata_level = 0;
-  int32_t highest_metadata_level = 0;  // no client upgrades beyond it
   Duration max_idle_interval{};
   Duration bookmark_interval{};
   Duration stream_stall_timeout{};

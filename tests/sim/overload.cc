@@ -61,7 +61,7 @@ SimOptions OverloadOptions(const OverloadScenario& scenario, uint64_t seed, bool
   options.broker_session_timeout = defaults.controller.broker_session_timeout;
   options.max_idle_interval = defaults.controller.max_idle_interval;
   options.max_pending_replies = defaults.controller.max_pending_replies;
-  options.bootstrap_metadata_level = options.highest_metadata_level = kMaxMetadataLevel;
+  options.bootstrap_metadata_level = kMaxMetadataLevel;
   options.recent_batches_max_bytes = defaults.recent_batches_max_bytes;
   options.apply_max_bytes = defaults.apply_max_bytes;
   options.max_inflight_append_bytes = defaults.max_inflight_append_bytes;

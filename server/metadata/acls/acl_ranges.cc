@@ -6,51 +6,37 @@
 
 #include "server/base/errors.h"
 #include "server/metadata/kafka/kafka_features.h"
-#include "server/metadata/metadata_level.h"
 #include "server/metadata/request_checks.h"
 
 namespace kvorum {
-namespace {
 
-// Describes the first ACLs that have a range. The text is short enough for an error message.
-std::string ListOfRanges(const AclsImage& acls) {
+std::string ListAcls(const AclsImage& acls, bool (*is_selected)(const AclKey&)) {
   constexpr size_t kMaxListed = 5;
   constexpr std::string_view kOperationPrefix = "ACL_OPERATION_";
   std::string text;
-  size_t listed = 0;
-  for (auto it = acls.by_binding.begin(); it != acls.by_binding.end() && listed < kMaxListed;
-       ++it) {
-    const AclKey& key = it->key;
-    if (key.host.kind == AclHost::Kind::kRange) {
-      text += fmt::format("{}{} {} on {} for {} from {}", listed++ == 0 ? "" : ", ",
+  size_t count = 0;
+  for (const auto& [key, record] : acls.by_binding) {
+    if (is_selected(key) && ++count <= kMaxListed) {
+      text += fmt::format("{}{} {} on {} for {} from {}", count == 1 ? "" : ", ",
                           key.permission == v1::ACL_PERMISSION_DENY ? "DENY" : "ALLOW",
                           v1::AclOperation_Name(key.operation).substr(kOperationPrefix.size()),
                           ShownText(key.name), ShownText(key.principal), key.host_text);
     }
   }
-  return listed == acls.range_count
-             ? text
-             : fmt::format("{} and {} more", text, acls.range_count - listed);
+  return count <= kMaxListed ? text : fmt::format("{} and {} more", text, count - kMaxListed);
 }
-
-}  // namespace
 
 absl::Status CheckNewAclHost(const MetadataImage& image, std::string_view host) {
   if (host.find('/') == std::string_view::npos) {
     return absl::OkStatus();
   }
-  const auto unsupported = [host](std::string_view feature, int32_t needed, int32_t level) {
-    return MakeError(ErrorReason::UNSUPPORTED_VERSION,
-                     fmt::format("host {}: a CIDR range needs {} {}, but {} is finalized; upgrade "
-                                 "the feature, or create one ACL for each address",
-                                 ShownText(host), feature, needed, level));
-  };
-  if (const int32_t level = image.features().metadata_level(); level < kAclRangesLevel) {
-    return unsupported(kMetadataVersionFeature, kAclRangesLevel, level);
-  }
   if (const int32_t level = image.features().LevelOf(kKafkaVersionFeature);
       image.kafka().is_enabled() && level < kKafkaAclRangesLevel) {
-    return unsupported(kKafkaVersionFeature, kKafkaAclRangesLevel, level);
+    return MakeError(
+        ErrorReason::UNSUPPORTED_VERSION,
+        fmt::format("host {}: a CIDR range needs {} {}, but {} is finalized; upgrade "
+                    "the feature, or create one ACL for each address",
+                    ShownText(host), kKafkaVersionFeature, kKafkaAclRangesLevel, level));
   }
   if (AclHost::Parse(host).kind != AclHost::Kind::kRange) {
     return InvalidRequest(
@@ -67,35 +53,21 @@ std::string AclHostWarning(const MetadataImage& image, std::string_view host) {
     return fmt::format("Kafka brokers ignore host {}; write it as {}", ShownText(host),
                        parsed.JavaText());
   }
-  if (kind == AclHost::Kind::kRange && !image.acls().matches_ranges) {
-    return fmt::format("host {} matches no client below {} {}", ShownText(host),
-                       kMetadataVersionFeature, int32_t{kAclRangesLevel});
-  }
   return kind != AclHost::Kind::kNowhere
              ? ""
              : fmt::format("host {} matches no client; use an IP address, a CIDR range or *",
                            ShownText(host));
 }
 
-absl::Status CheckActivatesNoRanges(const AclsImage& acls, int32_t level) {
-  if (acls.range_count == 0 || acls.matches_ranges || level < kAclRangesLevel) {
-    return absl::OkStatus();
-  }
-  return MakeError(
-      ErrorReason::INVALID_UPDATE_VERSION,
-      fmt::format("ACLs with a CIDR range match no client now and would take effect at level {}; "
-                  "delete them, or repeat the upgrade with --accept-acl-ranges: {}",
-                  level, ListOfRanges(acls)));
-}
-
 absl::Status CheckRangesForKafka(const AclsImage& acls, int32_t kafka_level) {
   if (acls.range_count == 0 || kafka_level >= kKafkaAclRangesLevel) {
     return absl::OkStatus();
   }
-  return MakeError(ErrorReason::INVALID_UPDATE_VERSION,
-                   fmt::format("ACLs with a CIDR range need {} {} (Kafka 4.4), because older "
-                               "brokers ignore them; use that level, or delete these ACLs: {}",
-                               kKafkaVersionFeature, kKafkaAclRangesLevel, ListOfRanges(acls)));
+  return MakeError(
+      ErrorReason::INVALID_UPDATE_VERSION,
+      fmt::format("ACLs with a CIDR range need {} {} (Kafka 4.4), because older "
+                  "brokers ignore them; use that level, or delete these ACLs: {}",
+                  kKafkaVersionFeature, kKafkaAclRangesLevel, ListAcls(acls, HasRange)));
 }
 
 }  // namespace kvorum

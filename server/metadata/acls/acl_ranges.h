@@ -20,9 +20,10 @@ absl::Status CheckNewAclHost(const MetadataImage& image, std::string_view host);
 // Returns a warning if an ACL with this host matches no client, or else an empty string.
 std::string AclHostWarning(const MetadataImage& image, std::string_view host);
 
-// Returns INVALID_UPDATE_VERSION, listing the ACLs, if raising metadata.version to `level` would
-// make stored ranges take effect.
-absl::Status CheckActivatesNoRanges(const AclsImage& acls, int32_t level);
+inline bool HasRange(const AclKey& key) { return key.host.kind == AclHost::Kind::kRange; }
+
+// Describes the first selected ACLs for an error message. The text is empty if there are none.
+std::string ListAcls(const AclsImage& acls, bool (*is_selected)(const AclKey&));
 
 // Returns INVALID_UPDATE_VERSION, listing the ACLs, if brokers at `kafka_level` could ignore stored
 // ranges.

@@ -85,7 +85,7 @@ struct AclsImage {
   // every permission and changes whenever one does.
   PersistentMap<std::string, BlockState> block_states;
   size_t range_count = 0;       // ACLs whose host is a CIDR range
-  bool matches_ranges = false;  // true from kAclRangesLevel
+  bool matches_ranges = false;  // false only while an old metadata level is replayed
   uint64_t state_hash = 0;
 
   BlockState BlockStateOf(std::string_view principal) const;

@@ -25,10 +25,8 @@ namespace {
 
 constexpr std::string_view kUserType = "User:";
 
-// Below kEntryAclsLevel no entry can be granted, so Kafka's resource types make a complete block.
-bool IsListedAsBlocked(const BlockState& state, const MetadataImage& image) {
-  return state.has_record || state.is_denied_everything() ||
-         (state.is_denied_on_brokers() && image.features().metadata_level() < kEntryAclsLevel);
+bool IsListedAsBlocked(const BlockState& state) {
+  return state.has_record || state.is_denied_everything();
 }
 
 bool HasAllowAcl(const AclsImage& acls, std::string_view principal) {
@@ -81,12 +79,12 @@ absl::Status CheckBlockLimit(const CommandContext& context, std::string_view pri
   const MetadataImage& image = context.image;
   const auto& states = image.acls().block_states;
   if (states.size() < context.limits.max_blocks ||
-      IsListedAsBlocked(image.acls().BlockStateOf(principal), image)) {
+      IsListedAsBlocked(image.acls().BlockStateOf(principal))) {
     return absl::OkStatus();
   }
   size_t count = 0;
   for (const auto& entry : states) {
-    count += IsListedAsBlocked(entry.value, image) ? 1 : 0;
+    count += IsListedAsBlocked(entry.value) ? 1 : 0;
   }
   return count < context.limits.max_blocks
              ? absl::OkStatus()
@@ -128,10 +126,6 @@ void PlanBlockAcls(const CommandContext& context, v1::BlockRecord& block,
   const bool adopts_all = acls.BlockStateOf(block.principal()).is_denied_on_brokers();
   const auto owned = std::exchange(*block.mutable_acl_ids(), {});
   for (const v1::AclBinding& binding : BlockBindings(block.principal())) {
-    if (binding.resource_type() == v1::ACL_RESOURCE_TYPE_ENTRY &&
-        context.image.features().metadata_level() < kEntryAclsLevel) {
-      continue;
-    }
     const AclsImage::RecordPtr* existing = acls.by_binding.Find(AclKey::Of(binding));
     if (existing == nullptr) {
       result.records.push_back(MakeAclRecord(context, binding));
@@ -181,8 +175,7 @@ absl::StatusOr<CommandResult<v1::BlockPrincipalResponse>> Execute(
   if (!image.kafka().is_enabled() || request.deny_on_brokers()) {
     PlanBlockAcls(context, block, result);
   }
-  if (image.features().metadata_level() >= kBlocksLevel &&
-      (stored == nullptr || !result.records.empty())) {
+  if (stored == nullptr || !result.records.empty()) {
     *result.records.emplace_back().mutable_block() = std::move(block);
   }
   AddBlockWarnings(context, request, result.response);
@@ -212,7 +205,7 @@ absl::StatusOr<v1::ListBlocksResponse> Query(const QueryContext& context,
   const auto& states = context.image.acls().block_states;
   v1::ListBlocksResponse response;
   for (auto next = states.upper_bound(page.after()); next != states.end(); ++next) {
-    if (!IsListedAsBlocked(next->value, context.image)) {
+    if (!IsListedAsBlocked(next->value)) {
       continue;
     }
     v1::ListBlocksResponse::Block block;

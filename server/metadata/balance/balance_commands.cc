@@ -401,7 +401,7 @@ void UpdateOutcome(const v1::BalanceChange& change, v1::BalanceOutcome& outcome)
   } else if (change.action() == v1::BalanceChange::ACTION_CANCEL && IsPending(outcome)) {
     outcome.set_result(v1::BalanceOutcome::RESULT_CANCELLED);
   } else if (change.action() == v1::BalanceChange::ACTION_CANCEL) {
-    outcome.Clear();  // which allows a downgrade
+    outcome.Clear();
   }
 }
 

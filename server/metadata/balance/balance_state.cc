@@ -17,14 +17,10 @@ v1::BalanceRecord CurrentBalance(const MetadataImage& image, uint64_t generation
   return state;
 }
 
-bool StoresOutcomes(const MetadataImage& image) {
-  return image.features().metadata_level() >= kBalanceOutcomeLevel;
-}
-
 void StoreBalance(const MetadataImage& image, uint64_t generation, v1::BalanceRecord state,
                   std::vector<v1::MetadataRecord>& records) {
   state.clear_generation();
-  if (state.outcome().ByteSizeLong() == 0 || !StoresOutcomes(image)) {
+  if (state.outcome().ByteSizeLong() == 0) {
     state.clear_outcome();
   }
   if (state.settings().ByteSizeLong() == 0) {

@@ -15,9 +15,6 @@ using BalanceMove = v1::BalanceRecord::Move;
 // Returns the stored state, which is paused if it is from another generation of the cluster.
 v1::BalanceRecord CurrentBalance(const MetadataImage& image, uint64_t generation);
 
-// Returns true if the metadata level allows an outcome in the record.
-bool StoresOutcomes(const MetadataImage& image);
-
 // Appends the record for `state` to `records`, unless it is already stored.
 void StoreBalance(const MetadataImage& image, uint64_t generation, v1::BalanceRecord state,
                   std::vector<v1::MetadataRecord>& records);

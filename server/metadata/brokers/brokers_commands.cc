@@ -116,13 +116,11 @@ absl::StatusOr<CommandResult<v1::DrainBrokerResponse>> Execute(
   result.response.set_moved_leader_count(moved);
   result.response.set_remaining_leader_count(context.image.topics().LoadOf(broker->id).leaders -
                                              moved);
-  if (context.image.features().metadata_level() >= kServicesLevel) {
-    // ShardManager starts these moves in its next turn, because it knows which nodes are fit.
-    std::erase_if(result.records, [&context](const v1::MetadataRecord& record) {
-      const std::optional<Uuid> id = Uuid::FromBytes(record.partition_change().topic_id());
-      return id.has_value() && context.image.topics().exclusive.Contains(*id);
-    });
-  }
+  // ShardManager starts these moves in its next turn, because it knows which nodes are fit.
+  std::erase_if(result.records, [&context](const v1::MetadataRecord& record) {
+    const std::optional<Uuid> id = Uuid::FromBytes(record.partition_change().topic_id());
+    return id.has_value() && context.image.topics().exclusive.Contains(*id);
+  });
   result.is_atomic = false;
   return result;
 }

@@ -19,7 +19,6 @@
 #include "server/metadata/entries/owned_entries.h"
 #include "server/metadata/features/features_commands.h"
 #include "server/metadata/kafka/kafka_commands.h"
-#include "server/metadata/metadata_level.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/topics/partition_moves.h"
 
@@ -162,7 +161,7 @@ v1::RegisterBrokerRecord ToRecord(const v1::RegisterBrokerRequest& request,
     }
   }
   record.set_rack(request.rack());
-  if (StoresServedTopics(image)) {
+  if (!image.kafka().is_enabled()) {
     const std::set<std::string> topics(request.topics().begin(), request.topics().end());
     record.mutable_topics()->Assign(topics.begin(), topics.end());
     record.set_name(request.name());
@@ -171,11 +170,6 @@ v1::RegisterBrokerRecord ToRecord(const v1::RegisterBrokerRequest& request,
   *record.mutable_features() = request.features();
   std::sort(record.mutable_features()->begin(), record.mutable_features()->end(),
             [](const auto& a, const auto& b) { return a.name() < b.name(); });
-  v1::MetadataRecord whole;
-  *whole.mutable_register_broker() = record;
-  if (MinMetadataLevel(whole) > image.features().metadata_level()) {
-    record.clear_features();
-  }
   return record;
 }
 

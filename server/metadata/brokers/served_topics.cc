@@ -27,10 +27,6 @@ absl::Status CheckServedTopics(const v1::RegisterBrokerRequest& request) {
   return absl::OkStatus();
 }
 
-bool StoresServedTopics(const MetadataImage& image) {
-  return image.features().metadata_level() >= kServicesLevel && !image.kafka().is_enabled();
-}
-
 bool ServesAllReplicatedTopics(const MetadataImage& image, const Broker& broker) {
   return broker.topics.empty() && image.claims().FindLease(broker.epoch) == nullptr;
 }

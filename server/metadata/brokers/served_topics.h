@@ -15,9 +15,6 @@ inline constexpr size_t kMaxNodeNameBytes = 255;
 // Returns INVALID_REGISTRATION if the topics or the name exceed their limits.
 absl::Status CheckServedTopics(const v1::RegisterBrokerRequest& request);
 
-// Returns true if registrations can store topics and names.
-bool StoresServedTopics(const MetadataImage& image);
-
 // Returns true if `broker` names no topics and has no lease.
 bool ServesAllReplicatedTopics(const MetadataImage& image, const Broker& broker);
 

@@ -92,12 +92,9 @@ absl::StatusOr<v1::LeaseRecord> PlanRenewal(const CommandContext& context,
   }
   lease.set_broker_id(request.broker_id());
   lease.set_broker_epoch(request.broker_epoch());
-  if (context.image.features().metadata_level() >= kServicesLevel) {
-    lease.set_reports_progress(request.has_progress());
-    lease.set_stopping(request.progress().is_stopping() ||
-                       (stored != nullptr && stored->stopping()));
-    lease.set_principal(stored == nullptr ? "" : stored->principal());
-  }
+  lease.set_reports_progress(request.has_progress());
+  lease.set_stopping(request.progress().is_stopping() || (stored != nullptr && stored->stopping()));
+  lease.set_principal(stored == nullptr ? "" : stored->principal());
   return lease;
 }
 

@@ -14,14 +14,7 @@
 namespace kvorum {
 namespace {
 
-absl::Status CheckEphemeralRequest(const MetadataImage& image,
-                                   const v1::RegisterBrokerRequest& request) {
-  if (image.features().metadata_level() < kServicesLevel) {
-    return MakeError(ErrorReason::UNSUPPORTED_VERSION,
-                     fmt::format("a node without an id needs metadata.version {}; raise the level, "
-                                 "or give the node an id",
-                                 int32_t{kServicesLevel}));
-  }
+absl::Status CheckEphemeralRequest(const v1::RegisterBrokerRequest& request) {
   // Features and directories would let one service block upgrades and other brokers.
   if (request.broker_id() != -1 || request.topics().empty() || !request.log_dirs().empty() ||
       !request.features().empty()) {
@@ -79,7 +72,7 @@ BrokerId ChooseEphemeralId(const CommandContext& context, std::string_view incar
 absl::StatusOr<CommandResult<v1::RegisterBrokerResponse>> RegisterEphemeralNode(
     const CommandContext& context, const v1::RegisterBrokerRequest& request,
     v1::RegisterBrokerRecord record) {
-  KVORUM_RETURN_IF_ERROR(CheckEphemeralRequest(context.image, request));
+  KVORUM_RETURN_IF_ERROR(CheckEphemeralRequest(request));
   KVORUM_ASSIGN_OR_RETURN(v1::LeaseRecord lease,
                           PlanLease(context, request.topics(), request.ephemeral_lease(),
                                     context.policy.max_lease, request.capacity()));

@@ -45,7 +45,7 @@ absl::StatusOr<v1::LeaseRecord> PlanLease(
   v1::LeaseRecord lease;
   lease.set_duration_ms(std::chrono::ceil<std::chrono::milliseconds>(length).count());
   lease.set_generation(context.generation);
-  if (is_in_range && context.image.features().metadata_level() >= kPlacementLevel) {
+  if (is_in_range) {
     lease.set_capacity(capacity);
   }
   const std::set<std::string> sorted(topics.begin(), topics.end());

@@ -15,9 +15,6 @@ absl::StatusOr<PartitionTarget> PlanManualMove(
   const auto refuse = [&named](std::string_view why) {
     return RefusePartition(ErrorReason::INVALID_REPLICA_ASSIGNMENT, named, why);
   };
-  if (image.features().metadata_level() < kServicesLevel) {
-    return refuse("moving an exclusive partition needs metadata.version 9; drain a broker instead");
-  }
   if (item.cancel() || item.replicas_size() != 1) {
     return refuse("an exclusive partition has one owner; name the node that it is to move to");
   }

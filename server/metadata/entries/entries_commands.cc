@@ -205,10 +205,8 @@ absl::StatusOr<v1::EntryRecord> PlanValue(const CommandContext& context,
   // A version of 0 means "absent"; offset 0 is the first leader's control record.
   KVORUM_CHECK(context.next_offset > Offset{0}, "next offset {}", context.next_offset);
   const bool is_lock = is_new_lock || (current != nullptr && current->lock_number() != 0);
-  const bool is_store_level = context.image.features().metadata_level() >= kStoreLevel;
-  KVORUM_RETURN_IF_ERROR(
-      ValidateEntry(request.namespace_(), request.key(), value,
-                    is_store_level && !is_lock ? kMaxEntryValueBytes : kMaxSmallValueBytes));
+  KVORUM_RETURN_IF_ERROR(ValidateEntry(request.namespace_(), request.key(), value,
+                                       is_lock ? kMaxSmallValueBytes : kMaxEntryValueBytes));
   if (request.has_expected_version()) {
     if (request.expected_version() < 0) {
       return MakeError(ErrorReason::INVALID_REQUEST,
@@ -238,9 +236,7 @@ absl::StatusOr<v1::EntryRecord> PlanValue(const CommandContext& context,
   if (request.has_owner()) {
     *record.mutable_owner() = request.owner();
   }
-  if (is_store_level) {
-    AddStats(current, context.wall_ms, record);
-  }
+  AddStats(current, context.wall_ms, record);
   return record;
 }
 
@@ -269,9 +265,7 @@ absl::StatusOr<CommandResult<v1::PutEntryResponse>> ExecutePut(const CommandCont
   result.response.set_made_permanent(
       current != nullptr && !record.has_owner() && record.session_id().empty() &&
       (current->has_owner() || !current->session_id().empty() || current->expires_at() != 0));
-  if (context.image.features().metadata_level() >= kStoreLevel) {
-    *result.response.mutable_stats() = StatsOf(record);
-  }
+  *result.response.mutable_stats() = StatsOf(record);
   *result.records.emplace_back().mutable_entry() = std::move(record);
   return result;
 }

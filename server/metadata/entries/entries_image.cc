@@ -35,7 +35,6 @@ void CountEntry(const StoredEntry& record, int64_t sign, EntriesImage& image) {
     AddUsage(image.session_usage, record.session_id(), {sign, sign * name_bytes});
   }
   image.total = {image.total.count + change.count, image.total.bytes + change.bytes};
-  image.large_count += record.value().size() > kMaxSmallValueBytes ? sign : 0;
 }
 
 // The two halves of every change of an entry: hash, usage and owner.

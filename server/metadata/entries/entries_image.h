@@ -69,7 +69,6 @@ struct EntriesImage {
   PersistentMap<std::string, EntryUsage> session_usage;
   PersistentMap<ExpiringEntryKey, Record> expiring;
   EntryUsage total;
-  int64_t large_count = 0;  // of the values above kMaxSmallValueBytes
   uint64_t state_hash = 0;
 
   // The record that wrote `key`, or nullptr.
@@ -86,17 +85,12 @@ struct EntriesImage {
     return found == nullptr ? EntryUsage() : *found;
   }
 
-  // True if an entry has a namespace or an owner.
-  bool HasMoreThanPlain() const {
-    return !owned.empty() || usage.size() > (usage.Contains(std::string_view()) ? 1U : 0U);
-  }
-
   // `brokers`: as they are at this record. An owner is registered and unfenced.
   // If `twin` holds the same entry, both images share it.
   void Replay(const v1::EntryRecord& record, Offset offset, const BrokersImage& brokers,
               const EntriesImage* twin = nullptr);
   void Replay(const v1::RemoveEntryRecord& record, Offset offset);
-  // Removes the statistics of all entries, for a downgrade below level 10. O(n log n).
+  // Removes the statistics of all entries, to replay a downgrade below level 10. O(n log n).
   void DropStats();
   // A session never ends before what lives with it: REQUIRES that nothing does.
   void CheckOwnsNothing(BrokerId broker, Offset offset) const;

@@ -12,7 +12,6 @@
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/acls/acl_ranges.h"
 #include "server/metadata/item_status.h"
 #include "server/metadata/kafka/kafka_features.h"
 #include "server/metadata/kafka/kraft_voters.h"
@@ -105,8 +104,7 @@ absl::Status CheckMetadataLevel(const CommandContext& context, const FeatureItem
   constexpr LevelRange kOurs;
   if (!kOurs.Contains(item.level())) {
     return InvalidUpdate(
-        fmt::format("level {} of '{}' is unknown; this controller supports {} to "
-                    "{}",
+        fmt::format("level {} of '{}' is not supported; this controller supports {} to {}",
                     item.level(), item.name(), kOurs.min, kOurs.max));
   }
   if (item.level() < context.image.features().metadata_level()) {
@@ -117,18 +115,16 @@ absl::Status CheckMetadataLevel(const CommandContext& context, const FeatureItem
     int32_t in_use = MetadataLevelInUse(context.image);
     KVORUM_MUTANT(DowngradeLoses, in_use = item.level());
     if (item.level() < in_use) {
-      return InvalidUpdate(
-          fmt::format("'{}' {} would lose metadata that only level {} has ({}); delete it, or "
-                      "cancel them, first",
-                      item.name(), item.level(), in_use, kHeldFromLevel.at(in_use - 1)));
+      return InvalidUpdate(fmt::format(
+          "'{}' {} would lose metadata that only level {} has ({}); delete it, or "
+          "cancel them, first",
+          item.name(), item.level(), in_use, kHeldFromLevel.at(in_use - kMinMetadataLevel - 1)));
     }
   }
   return CheckVotersSupport(context.voters(), item);
 }
 
-// `metadata_level`: as it will be after the request.
-absl::Status ValidateItem(const CommandContext& context, const FeatureItem& item,
-                          int32_t metadata_level) {
+absl::Status ValidateItem(const CommandContext& context, const FeatureItem& item) {
   if (item.name().empty() || item.name().size() > kMaxFeatureNameBytes ||
       !IsPrintableUtf8(item.name()) || !IsKnown(context.image, item.name())) {
     return InvalidUpdate(fmt::format("feature {} is unknown: no registered broker supports it",
@@ -139,22 +135,11 @@ absl::Status ValidateItem(const CommandContext& context, const FeatureItem& item
         fmt::format("level {} of '{}'; use 0 to {}", item.level(), item.name(), kMaxFeatureLevel));
   }
   const bool is_metadata = item.name() == kMetadataVersionFeature;
-  const int32_t current = is_metadata ? context.image.features().metadata_level()
-                                      : context.image.features().LevelOf(item.name());
-  KVORUM_RETURN_IF_ERROR(CheckDirection(item, current));
+  KVORUM_RETURN_IF_ERROR(CheckDirection(item, context.image.features().LevelOf(item.name())));
   if (is_metadata) {
     KVORUM_RETURN_IF_ERROR(CheckMetadataLevel(context, item));
   } else if (context.image.kafka().is_enabled()) {
     KVORUM_RETURN_IF_ERROR(CheckKafkaFeatureLevel(context.image, item.name(), item.level()));
-  } else if (item.level() > 0) {
-    v1::MetadataRecord record;
-    record.mutable_feature_level()->set_name(item.name());
-    if (const int32_t needed = MinMetadataLevel(record); metadata_level < needed) {
-      return InvalidUpdate(
-          fmt::format("'{}' depends on '{}' {}, which would be at {}; upgrade that "
-                      "too",
-                      item.name(), kMetadataVersionFeature, needed, metadata_level));
-    }
   }
   return item.level() == 0 ? absl::OkStatus() : CheckBrokersSupport(context.image.brokers(), item);
 }
@@ -177,12 +162,8 @@ absl::StatusOr<CommandResult<v1::UpdateFeaturesResponse>> Execute(
   KVORUM_RETURN_IF_ERROR(CheckItemCount("updates", request.updates_size(), kMaxFeaturesPerRequest));
   const FeaturesImage& features = context.image.features();
   std::map<std::string_view, int> times;
-  int32_t metadata_level = features.metadata_level();
   for (const FeatureItem& item : request.updates()) {
     ++times[item.name()];
-    if (item.name() == kMetadataVersionFeature) {
-      metadata_level = item.level();
-    }
   }
   CommandResult<v1::UpdateFeaturesResponse> result;
   size_t count = features.levels.size();
@@ -202,16 +183,9 @@ absl::StatusOr<CommandResult<v1::UpdateFeaturesResponse>> Execute(
       continue;
     }
     if (status.ok()) {
-      status = ValidateItem(context, item, metadata_level);
+      status = ValidateItem(context, item);
     }
-    if (status.ok() && item.name() == kMetadataVersionFeature && !request.accept_acl_ranges()) {
-      status = CheckActivatesNoRanges(context.image.acls(), item.level());
-    }
-    // The first level is what a log without any is at: it need not be told to be kept.
-    const bool is_change = item.name() == kMetadataVersionFeature
-                               ? item.level() != features.metadata_level()
-                               : item.level() != features.LevelOf(item.name());
-    if (status.ok() && is_change) {
+    if (status.ok() && item.level() != features.LevelOf(item.name())) {
       count += features.LevelOf(item.name()) == 0 ? 1 : 0;
       if (count > context.limits.max_features) {
         status = MakeError(ErrorReason::LIMIT_EXCEEDED,
@@ -327,6 +301,15 @@ absl::Status CheckSupportsFinalized(const FeaturesImage& image, const SupportedF
     }
   }
   return absl::OkStatus();
+}
+
+std::string ExplainOutdatedBroker(const Broker& broker, int32_t level) {
+  const std::optional<LevelRange> range = RangeOf(broker.features, kMetadataVersionFeature);
+  if (!range.has_value() || range->max >= level) {
+    return "";
+  }
+  return fmt::format("it supports {} up to {}, but the cluster is at {}; upgrade or unregister it",
+                     kMetadataVersionFeature, range->max, level);
 }
 
 std::vector<v1::MetadataRecord> BootstrapRecords(int32_t metadata_level) {

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -32,7 +33,11 @@ absl::Status ValidateSupportedFeatures(const SupportedFeatures& features);
 // UNSUPPORTED_VERSION. A broker that says nothing of metadata.version is not asked about it.
 absl::Status CheckSupportsFinalized(const FeaturesImage& image, const SupportedFeatures& features);
 
-// What a new cluster's log begins with: it is at the newest level from the start.
+// Returns why `broker` must stay fenced if it has registered a highest metadata.version below
+// `level`, or else an empty string. Only an automatic raise leaves such a registration behind.
+std::string ExplainOutdatedBroker(const Broker& broker, int32_t level);
+
+// Returns the records that set metadata.version without any check.
 std::vector<v1::MetadataRecord> BootstrapRecords(int32_t metadata_level);
 
 inline bool MayGrow(const v1::UpdateFeaturesRequest&, const MetadataImage&) { return false; }

@@ -39,7 +39,7 @@ void FeaturesImage::Replay(const v1::FeatureLevelRecord& record, Offset offset) 
 }
 
 int32_t FeaturesImage::metadata_level() const {
-  return std::max(LevelOf(kMetadataVersionFeature), kMinMetadataLevel);
+  return std::max(LevelOf(kMetadataVersionFeature), int32_t{kFirstLevel});
 }
 
 FeaturesImage::Cursor FeaturesImage::Records() const {

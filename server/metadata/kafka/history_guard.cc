@@ -283,7 +283,6 @@ int64_t LowestProducerId(const KafkaImage& kafka) {
 bool NeedsAncestry(const MetadataImage& image, uint64_t generation, Epoch epoch) {
   const EpochSpans& spans = image.kafka().known_history().epochs();
   return image.kafka().is_enabled() && !image.kafka().IsHeld(generation) &&
-         image.features().metadata_level() >= kKafkaHistoryLevel &&
          (spans.empty() || spans.rbegin()->epoch() < epoch.value());
 }
 

@@ -158,13 +158,6 @@ absl::Status CheckBrokersForKafka(const BrokersImage& brokers, const KafkaSetup&
 }
 
 absl::Status CheckFeaturesForKafka(const FeaturesImage& features) {
-  if (features.metadata_level() < kKafkaLevel) {
-    return MakeError(
-        ErrorReason::UNSUPPORTED_VERSION,
-        fmt::format("Kafka support needs {0} {1}, but {2} is finalized; upgrade all "
-                    "controllers, then run `kvorumctl feature upgrade {0}={1}`",
-                    kMetadataVersionFeature, int32_t{kKafkaLevel}, features.metadata_level()));
-  }
   for (const auto& [name, level] : features.levels) {
     if (name != kMetadataVersionFeature) {
       return InvalidRequest(fmt::format(
@@ -212,9 +205,7 @@ absl::Status PlanKafkaSetup(const CommandContext& context, const KafkaSetup& set
   record.set_generation(context.generation);
   record.set_offset(offset.value());
   record.set_listener_name(setup.listener_name);
-  if (context.image.features().metadata_level() >= kKafkaEpochLevel) {
-    record.set_epoch(context.image.provenance().last_epoch.value());
-  }
+  record.set_epoch(context.image.provenance().last_epoch.value());
   return absl::OkStatus();
 }
 

@@ -42,7 +42,7 @@ struct KafkaImage {
   std::shared_ptr<const v1::KafkaClusterRecord> cluster;    // null unless Kafka is enabled
   std::shared_ptr<const v1::KafkaQuorumRecord> quorum;      // null until a leader has written it
   std::shared_ptr<const v1::StalledBrokersRecord> stalled;  // null if no broker is stalled
-  std::shared_ptr<const v1::KafkaHistoryRecord> history;    // null below level 8
+  std::shared_ptr<const v1::KafkaHistoryRecord> history;    // null until a leader writes it
   uint64_t state_hash = 0;
 
   bool is_enabled() const { return cluster != nullptr; }

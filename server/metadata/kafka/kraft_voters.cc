@@ -44,8 +44,7 @@ std::vector<v1::MetadataRecord> UpdateKraftVoters(const MetadataImage& image, ui
   const KafkaImage& kafka = image.kafka();
   const auto with_files = std::find_if(voters.begin(), voters.end(),
                                        [](const auto& voter) { return voter.profile.has_value(); });
-  if (with_files == voters.end() || !kafka.is_enabled() || kafka.IsHeld(generation) ||
-      image.features().metadata_level() < kKafkaEpochLevel) {
+  if (with_files == voters.end() || !kafka.is_enabled() || kafka.IsHeld(generation)) {
     return {};
   }
   // A static quorum keeps the entry of a voter that an operator has removed against the files. That

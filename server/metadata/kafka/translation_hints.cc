@@ -10,10 +10,6 @@ namespace {
 // With more replicas, the hints could push a request over the limit of one batch.
 constexpr int kMaxHintedReplicas = 8;
 
-bool TakesHints(const MetadataImage& image) {
-  return image.kafka().is_enabled() && image.features().metadata_level() >= kKafkaHintsLevel;
-}
-
 template <typename Replicas>
 std::string OnlyDirectoriesOf(const BrokersImage& brokers, const Replicas& replicas) {
   std::string ids;
@@ -36,7 +32,7 @@ void SetOnlyDirectories(const BrokersImage& brokers, v1::PartitionRecord& record
 }
 
 void AddKafkaHints(const MetadataImage& image, v1::PartitionRecord& record) {
-  if (record.replicas_size() <= kMaxHintedReplicas && TakesHints(image)) {
+  if (record.replicas_size() <= kMaxHintedReplicas && image.kafka().is_enabled()) {
     SetOnlyDirectories(image.brokers(), record);
   }
 }
@@ -44,7 +40,7 @@ void AddKafkaHints(const MetadataImage& image, v1::PartitionRecord& record) {
 void AddKafkaHints(const MetadataImage& image, const Partition& before, const Partition& after,
                    v1::PartitionChangeRecord& record) {
   using Change = v1::PartitionChangeRecord;
-  if (!TakesHints(image)) {
+  if (!image.kafka().is_enabled()) {
     return;
   }
   for (const auto& [field, is_unchanged] :

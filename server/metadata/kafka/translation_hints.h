@@ -11,7 +11,7 @@ namespace kvorum {
 // The translation to Kafka's records sees no state. These hints let it omit unchanged fields, and
 // name a broker's only log directory, which the broker would otherwise report for each replica.
 
-// Both do nothing unless `image` is that of a Kafka cluster at kKafkaHintsLevel or above.
+// Both do nothing unless `image` is that of a Kafka cluster.
 void AddKafkaHints(const MetadataImage& image, v1::PartitionRecord& record);
 void AddKafkaHints(const MetadataImage& image, const Partition& before, const Partition& after,
                    v1::PartitionChangeRecord& record);

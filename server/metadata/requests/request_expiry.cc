@@ -96,10 +96,6 @@ class RemovalPlan {
 
 using OwnerShare = RemovalPlan::Share;
 
-size_t BytesAfterEviction(const RequestRetention& retention) {
-  return retention.max_bytes - retention.max_bytes / kSlackDivisor;
-}
-
 // Evicts from the largest holders in one dimension until the total is within `target`.
 void EvictLargest(RemovalPlan& plan, size_t Amount::* dimension, Amount target) {
   ptrdiff_t holders = std::ranges::count_if(
@@ -143,7 +139,7 @@ std::optional<v1::MetadataRecord> ExpireRequests(const RequestsImage& image,
     target.count = retention.max_count;
   }
   if (total.bytes > retention.max_bytes) {
-    target.bytes = BytesAfterEviction(retention);
+    target.bytes = retention.max_bytes - retention.max_bytes / kSlackDivisor;
   }
   if (target == total && options.aged_below == Offset(0)) {
     return std::nullopt;
@@ -151,21 +147,17 @@ std::optional<v1::MetadataRecord> ExpireRequests(const RequestsImage& image,
   v1::MetadataRecord record;
   v1::ExpireRequestsRecord& expiry = *record.mutable_expire_requests();
   RemovalPlan plan(image, options.added, total);
-  plan.RemoveWhile(
-      [](const OwnerShare&) { return 0; },
-      [&](const OwnerShare& share) {
-        const bool is_over = plan.total().count > target.count || plan.total().bytes > target.bytes;
-        if (share.oldest->key >= options.aged_below && (options.has_owners || !is_over)) {
-          return false;
-        }
-        expiry.set_below_offset(share.oldest->key.value() + 1);
-        return true;
-      });
-  if (options.has_owners) {
-    EvictLargest(plan, &Amount::bytes, target);
-    EvictLargest(plan, &Amount::count, target);
-    AddEvictions(plan, expiry);
-  }
+  plan.RemoveWhile([](const OwnerShare&) { return 0; },
+                   [&](const OwnerShare& share) {
+                     if (share.oldest->key >= options.aged_below) {
+                       return false;
+                     }
+                     expiry.set_below_offset(share.oldest->key.value() + 1);
+                     return true;
+                   });
+  EvictLargest(plan, &Amount::bytes, target);
+  EvictLargest(plan, &Amount::count, target);
+  AddEvictions(plan, expiry);
   if (expiry.below_offset() == 0 && expiry.evictions().empty()) {
     return std::nullopt;
   }
@@ -178,20 +170,11 @@ bool MayBeForgotten(const RequestsImage& image, const RequestRetention& retentio
     return true;
   }
   const int64_t sent_ms = retry.wall_ms - retry.age_ms - kTransitAllowanceMs;
-  if (retry.has_owners) {
-    const auto has_evicted = [&](RequestHolderId id) {
-      const RequestHolder* holder = image.holders.Find(id);
-      return holder != nullptr && holder->evicted_below > Offset(0) &&
-             holder->evicted_ms >= sent_ms;
-    };
-    return has_evicted(retry.holder) || has_evicted(kUnknownHolder);
-  }
-  // Evictions are not recorded without owners. But all remaining requests are newer than an evicted
-  // one, so the table stays full until that request would have expired.
-  const bool is_full = image.count >= retention.max_count ||
-                       image.bytes + kMaxPrivateBytes >= BytesAfterEviction(retention);
-  const RequestHolder* all = image.holders.Find(kUnknownHolder);
-  return is_full && all != nullptr && all->by_offset.front().value.completed_ms >= sent_ms;
+  const auto has_evicted = [&](RequestHolderId id) {
+    const RequestHolder* holder = image.holders.Find(id);
+    return holder != nullptr && holder->evicted_below > Offset(0) && holder->evicted_ms >= sent_ms;
+  };
+  return has_evicted(retry.holder) || has_evicted(kUnknownHolder);
 }
 
 }  // namespace kvorum

@@ -24,12 +24,10 @@ inline constexpr size_t kMaxExpiredPerRecord = 512;
 struct ExpiryOptions {
   const v1::CompletedRequestRecord* added = nullptr;  // will follow in the same batch
   Offset aged_below{0};                               // the requests below it are too old
-  bool has_owners = false;                            // the batch is at kRequestOwnersLevel
 };
 
 // Returns the record that removes the requests that are too old or exceed the limits, or nullopt if
-// there are none. With owners, a full table evicts the oldest requests of its largest holders.
-// Without them, it evicts the oldest of all.
+// there are none. A full table evicts the oldest requests of its largest holders.
 std::optional<v1::MetadataRecord> ExpireRequests(const RequestsImage& image,
                                                  const RequestRetention& retention,
                                                  const ExpiryOptions& options);
@@ -39,7 +37,6 @@ struct UnknownRetry {
   RequestHolderId holder = kUnknownHolder;
   int64_t age_ms = 0;   // WriteOptions.first_attempt_age_ms
   int64_t wall_ms = 0;  // the leader's wall clock
-  bool has_owners = false;
 };
 
 // Returns true if an earlier attempt may have been completed and then removed from the table.

@@ -58,7 +58,7 @@ struct RequestsImage {
   void Replay(const v1::CompletedRequestRecord& record, Offset offset);
   void Replay(const v1::ExpireRequestsRecord& record, Offset offset);
 
-  // Returns true if the image has state that needs kRequestOwnersLevel.
+  // Returns true if the image has state that the metadata levels below 6 lack.
   bool HasOwners() const;
   // Removes that state. If several principals used the same id, only one request remains.
   void DropOwners();

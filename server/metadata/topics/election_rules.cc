@@ -5,17 +5,12 @@
 #include <string_view>
 
 #include "server/metadata/kafka/kafka_features.h"
-#include "server/metadata/record_visit.h"
 
 namespace kvorum {
 
 ElectionRules ElectionRules::Of(const MetadataImage& image) {
-  if (image.features().metadata_level() < kElectionRulesLevel) {
-    return {};
-  }
   const bool is_kafka = image.kafka().is_enabled();
   return {.tracks_eligible = !is_kafka || image.features().LevelOf(kKafkaElrFeature) > 0,
-          .move_waits_for_kept_replicas = false,
           .marks_empty_replicas = is_kafka};
 }
 

@@ -10,8 +10,6 @@ namespace kvorum {
 struct ElectionRules {
   // If false, the last member stays in the ISR, and no other replica can lead (metadata rule P7).
   bool tracks_eligible = true;
-  // A reassignment that lowers the replica count always waits for all of them (metadata rule P4).
-  bool move_waits_for_kept_replicas = true;
   // A replica that lost its directory does not lead while another may have data (metadata rule P8).
   bool marks_empty_replicas = false;
 

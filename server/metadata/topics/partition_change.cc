@@ -71,8 +71,7 @@ class PartitionChangeBuilder {
     }
     const BrokerList replicas = Without(next_.replicas, next_.removing);
     const BrokerList isr = Without(next_.isr, next_.removing);
-    const bool waits_for_all =
-        active_.rules.move_waits_for_kept_replicas || next_.adding.size() < next_.removing.size();
+    const bool waits_for_all = next_.adding.size() < next_.removing.size();
     const BrokerList awaited = waits_for_all ? replicas : Without(next_.adding, next_.removing);
     if (isr.empty() || !Without(awaited, isr).empty() ||
         !(IsOnline(isr.front()) ||

@@ -114,9 +114,7 @@ absl::StatusOr<PartitionTarget> PlanMove(const ReassignmentItem& item, const Nam
   target.adding = Without(wanted, base);
   target.removing = Without(base, wanted);
   target.removing.insert(target.removing.end(), replaced.begin(), replaced.end());
-  if (request.image.features().metadata_level() >= kMovesLevel) {
-    target.adding.insert(target.adding.end(), replaced.begin(), replaced.end());
-  }  // else, as Kafka's, they count from now on as if they had always been there
+  target.adding.insert(target.adding.end(), replaced.begin(), replaced.end());
   std::sort(target.removing.begin(), target.removing.end());
   target.replicas = wanted;
   target.replicas.insert(target.replicas.end(), target.removing.begin(), target.removing.end());

@@ -43,6 +43,27 @@ void UpdatePartitionsOf(const Topic& topic, const ActiveBrokers& active,
 
 }  // namespace
 
+std::vector<v1::MetadataRecord> PartitionUpdates(const MetadataImage& before,
+                                                 const MetadataImage& after, bool has_new_rules) {
+  const ActiveBrokers active{.image = after};
+  const TopicsImage& topics = before.topics();
+  std::vector<v1::MetadataRecord> changes;
+  // Only these topics can have eligible replicas.
+  const auto& at_minimum = topics.With(PartitionTrait::kAtMinIsr);
+  for (const auto& [id, nothing] : at_minimum) {
+    const Topic& topic = *after.topics().Find(id);
+    if (has_new_rules || topic.min_insync_replicas != topics.Find(id)->min_insync_replicas) {
+      UpdatePartitionsOf(topic, active, changes);
+    }
+  }
+  for (const auto& [id, nothing] : topics.With(PartitionTrait::kReassigning)) {
+    if (has_new_rules && !at_minimum.Contains(id)) {
+      UpdatePartitionsOf(*after.topics().Find(id), active, changes);
+    }
+  }
+  return changes;
+}
+
 bool PrependPartitionUpdates(const MetadataImage& image, std::vector<v1::MetadataRecord>& records) {
   if (std::none_of(records.begin(), records.end(), CanChangePartitionRules)) {
     return false;
@@ -52,23 +73,8 @@ bool PrependPartitionUpdates(const MetadataImage& image, std::vector<v1::Metadat
     delta.Replay(record, image.provenance().end_offset);
   }
   const std::shared_ptr<const MetadataImage> after = delta.Apply(image.provenance());
-  const ActiveBrokers active{.image = *after};
-  const bool has_new_rules = active.rules != ElectionRules::Of(image);
-  const TopicsImage& topics = image.topics();
-  std::vector<v1::MetadataRecord> changes;
-  // Only these topics can have eligible replicas.
-  const auto& at_minimum = topics.With(PartitionTrait::kAtMinIsr);
-  for (const auto& [id, nothing] : at_minimum) {
-    const Topic& topic = *after->topics().Find(id);
-    if (has_new_rules || topic.min_insync_replicas != topics.Find(id)->min_insync_replicas) {
-      UpdatePartitionsOf(topic, active, changes);
-    }
-  }
-  for (const auto& [id, nothing] : topics.With(PartitionTrait::kReassigning)) {
-    if (has_new_rules && !at_minimum.Contains(id)) {
-      UpdatePartitionsOf(*after->topics().Find(id), active, changes);
-    }
-  }
+  std::vector<v1::MetadataRecord> changes =
+      PartitionUpdates(image, *after, ElectionRules::Of(*after) != ElectionRules::Of(image));
   records.insert(records.begin(), std::make_move_iterator(changes.begin()),
                  std::make_move_iterator(changes.end()));
   return !changes.empty();

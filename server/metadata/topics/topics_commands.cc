@@ -351,9 +351,7 @@ absl::StatusOr<CommandResult<v1::CreateTopicsResponse>> Execute(
       }
     }
   }
-  const bool may_be_large = context.image.features().metadata_level() >= kNewTopicsLevel;
-  KVORUM_RETURN_IF_ERROR(CheckFitsOneBatch(
-      result.records, may_be_large ? kMaxRecordsOfNewTopics : kMaxRecordsPerBatch));
+  KVORUM_RETURN_IF_ERROR(CheckFitsOneBatch(result.records, kMaxRecordsOfNewTopics));
   return result;
 }
 

@@ -46,12 +46,6 @@ absl::Status Check(const MetadataImage& image, const v1::Precondition::EntryWrit
     return InvalidRequest(fmt::format(
         "write_count is {}; use a count, or 0 for a key that must not exist", entry.write_count()));
   }
-  if (image.features().metadata_level() < kStoreLevel) {
-    return MakeError(
-        ErrorReason::UNSUPPORTED_VERSION,
-        fmt::format("writes are counted from {} {}; upgrade the feature, or expect a version",
-                    kMetadataVersionFeature, int32_t{kStoreLevel}));
-  }
   const StoredEntry* current = image.entries().Find(entry.key(), entry.namespace_());
   const int64_t count = current == nullptr ? 0 : current->write_count();
   KVORUM_MUTANT(WriteCountIgnored, return absl::OkStatus());

@@ -57,9 +57,7 @@ ChangeCause ReferenceCluster::MakeCause() const {
   ChangeCause cause;
   cause.active = ActiveBrokers();
   cause.stalled = stalled_;
-  cause.move_waits_for_all = metadata_level() < 7;
-  cause.tracks_eligible =
-      metadata_level() < 7 || !is_kafka() || LevelOf("eligible.leader.replicas.version") > 0;
+  cause.tracks_eligible = !is_kafka() || LevelOf("eligible.leader.replicas.version") > 0;
   for (const auto& [id, broker] : brokers_) {
     if (broker.is_drained) {
       cause.drained.insert(id);
@@ -272,9 +270,7 @@ void ReferenceCluster::Move(const v1::AlterPartitionReassignmentsRequest& reques
     move.adding = without(wanted, base);
     move.removing = without(base, wanted);
     move.removing.insert(move.removing.end(), replaced.begin(), replaced.end());
-    if (metadata_level() >= 4) {
-      move.adding.insert(move.adding.end(), replaced.begin(), replaced.end());
-    }
+    move.adding.insert(move.adding.end(), replaced.begin(), replaced.end());
     if (!replaced.empty()) {
       log_.Hit(Mark::kMoveReplaced);
     }

@@ -62,8 +62,6 @@ class ReferenceCluster {
   bool HasTopic(const std::string& name) const;
   // The broker is registered with that epoch and unfenced.
   bool HasSession(int32_t broker, int64_t epoch) const;
-  bool HasFeatures() const;  // finalized ones, or of brokers
-  bool HasReplacedMoves() const;
   bool is_kafka() const { return LevelOf("kafka.metadata.version") > 0; }
   int32_t metadata_level() const { return LevelOf("metadata.version"); }
 

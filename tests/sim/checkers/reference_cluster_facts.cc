@@ -16,20 +16,6 @@ constexpr char kMetadataVersion[] = "metadata.version";
 
 }  // namespace
 
-bool ReferenceCluster::HasFeatures() const {
-  return features_.size() > (features_.contains(kMetadataVersion) ? 1U : 0U) ||
-         std::any_of(brokers_.begin(), brokers_.end(),
-                     [](const auto& broker) { return !broker.second.features.empty(); });
-}
-
-bool ReferenceCluster::HasReplacedMoves() const {
-  return std::any_of(topics_.begin(), topics_.end(), [](const auto& topic) {
-    const std::vector<ReferencePartition>& partitions = topic.second.partitions;
-    return std::any_of(partitions.begin(), partitions.end(),
-                       [](const auto& partition) { return partition.has_replaced(); });
-  });
-}
-
 int32_t ReferenceCluster::LevelOf(const std::string& feature) const {
   const auto found = features_.find(feature);
   return found != features_.end() ? found->second : feature == kMetadataVersion ? 1 : 0;

@@ -62,10 +62,8 @@ class ReferenceModel::Applier {
     }
     const int64_t writes = model_.WritesOf(name.first, name.second) + 1;
     Entry& entry = model_.entries_[name] = {request.value(), response.version()};
-    if (model_.cluster_.metadata_level() >= 10) {
-      entry.writes = writes;
-      Require(response.stats().write_count() == writes, "the reply has a wrong number of writes");
-    }
+    entry.writes = writes;
+    Require(response.stats().write_count() == writes, "the reply has a wrong number of writes");
     if (request.has_owner()) {
       entry.owner = request.owner().broker_id();
       entry.owner_epoch = request.owner().broker_epoch();
@@ -272,17 +270,6 @@ class ReferenceModel::Applier {
       }
     }
     model_.cluster_.UpdateFeatures(request);
-    const int32_t level = model_.cluster_.metadata_level();
-    for (auto& [name, entry] : model_.entries_) {
-      Require(level >= 10 || !entry.expires, "a downgrade lost a time to live");
-      entry.writes = level >= 10 ? entry.writes : 1;
-    }
-    const bool has_secrets =
-        std::any_of(model_.configs_.begin(), model_.configs_.end(),
-                    [](const auto& resource) { return resource.second.contains("ssl.key"); });
-    Require((level > 1 || model_.IsPlain()) && (level > 3 || !model_.cluster_.HasReplacedMoves()) &&
-                (level > 3 || !has_secrets) && (level > 5 || !model_.cluster_.is_kafka()),
-            "a downgrade of metadata.version lost something");
   }
 
   void Do(const v1::EnableKafkaRequest& request, const v1::EnableKafkaResponse&) {

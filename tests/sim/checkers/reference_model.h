@@ -71,10 +71,8 @@ class ReferenceModel {
   std::string CompareProducerIds(const MetadataImage& image) const;
 
   void ApplyForeign(const v1::MetadataRecord& record);
-  // Nothing is written that the finalized metadata.version, or that of a record before, has not.
+  // Checks that no record is written below level 10, and Kafka's fields only in a Kafka cluster.
   void RequireLevels(const std::vector<v1::MetadataRecord>& records) const;
-  // What the first level does not have is not there.
-  bool IsPlain() const;
 
   std::map<EntryName, Entry> entries_;
   std::map<EntryName, Offset> entry_changes_;  // the last write, deletions too

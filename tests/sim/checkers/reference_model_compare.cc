@@ -34,42 +34,13 @@ std::string EntryText(std::string_view value, int64_t version, int32_t owner, in
   return fmt::format("{} of version {}, owned by {}/{}", value, version, owner, owner_epoch);
 }
 
-// The level of metadata.version that knows `record`.
-int32_t LevelOf(const v1::MetadataRecord& record) {
+bool IsOnlyForKafka(const v1::MetadataRecord& record) {
   const auto& endpoints = record.register_broker().endpoints();
-  if (record.has_kafka_cluster() || record.has_kafka_quorum() || record.has_block() ||
-      record.has_remove_block() || record.partition_change().leader_epoch_raised() ||
-      record.remove_access_control_entry().was_of_entries() ||
-      std::any_of(endpoints.begin(), endpoints.end(),
-                  [](const v1::Endpoint& endpoint) { return endpoint.has_security_protocol(); })) {
-    return 6;
-  }
-  if (record.has_session() || record.has_remove_session() || record.has_lock_number() ||
-      !record.entry().session_id().empty()) {
-    return 5;
-  }
-  if (record.has_write_reason()) {
-    return record.write_reason().principal().empty() ? 3 : 4;
-  }
-  if (ToReferencePartition(record.partition()).has_replaced() ||
-      ToReferencePartition(record.partition_change()).has_replaced()) {
-    return 4;
-  }
-  if (record.config().has_secret() || record.remove_config().was_secret() ||
-      record.access_control_entry().binding().resource_type() == v1::ACL_RESOURCE_TYPE_ENTRY) {
-    return 4;
-  }
-  const bool is_metadata_level =
-      record.has_feature_level() && record.feature_level().name() == "metadata.version";
-  const bool is_setting =
-      record.has_config() || record.has_remove_config() || record.has_client_quota() ||
-      record.has_remove_client_quota() || record.has_access_control_entry() ||
-      record.has_remove_access_control_entry() || record.has_user_scram_credential() ||
-      record.has_remove_user_scram_credential() || record.has_producer_ids() ||
-      (record.has_feature_level() && !is_metadata_level) ||
-      !record.register_broker().features().empty() || !record.entry().namespace_().empty() ||
-      record.entry().has_owner() || !record.remove_entry().namespace_().empty();
-  return is_setting ? 2 : 1;
+  return record.has_kafka_quorum() || record.has_block() || record.has_remove_block() ||
+         record.partition_change().leader_epoch_raised() ||
+         record.remove_access_control_entry().was_of_entries() ||
+         std::any_of(endpoints.begin(), endpoints.end(),
+                     [](const v1::Endpoint& endpoint) { return endpoint.has_security_protocol(); });
 }
 
 }  // namespace
@@ -180,26 +151,11 @@ void ReferenceModel::RequireLevels(const std::vector<v1::MetadataRecord>& record
     if (record.has_feature_level() && record.feature_level().name() == "metadata.version") {
       level = record.feature_level().level();
     }
-    const v1::EntryRecord& entry = record.entry();
-    RequireModel(level >= 10 || (!record.has_expiry_clock() && entry.modified_ms() == 0 &&
-                                 entry.rewrite_count() == 0 && entry.expires_at() == 0),
-                 "a record of level 10 is written below that level");
-    RequireModel(LevelOf(record) < 6 || record.has_kafka_cluster() || cluster_.is_kafka(),
-                 "a record of level 6 is written although Kafka is not enabled");
-    RequireModel(LevelOf(record) <= level,
-                 fmt::format("level {} does not have {}", level, record.ShortDebugString()));
+    RequireModel(level >= 10,
+                 fmt::format("level {} is too low for {}", level, record.ShortDebugString()));
+    RequireModel(!IsOnlyForKafka(record) || cluster_.is_kafka(),
+                 "a record for Kafka is written although Kafka is not enabled");
   }
-}
-
-bool ReferenceModel::IsPlain() const {
-  const bool has_configs = std::any_of(configs_.begin(), configs_.end(), [](const auto& resource) {
-    return !resource.second.empty();
-  });
-  return !has_configs && quotas_.empty() && acls_.empty() && credentials_.empty() &&
-         next_producer_id_ == 0 && !cluster_.HasFeatures() &&
-         std::all_of(entries_.begin(), entries_.end(), [](const auto& entry) {
-           return entry.first.first.empty() && entry.second.owner == -1;
-         });
 }
 
 std::string ReferenceModel::Compare(const MetadataImage& image) const {

@@ -30,9 +30,9 @@ bool IsInOrder(const Ids& part, const Ids& replicas) {
 }
 
 // Metadata rule P4.
-bool IsMoveDone(const ReplicaMove& move, const Ids& isr, const ChangeCause& cause) {
+bool IsMoveDone(const ReplicaMove& move, const Ids& isr) {
   const auto stays = [&](int32_t id) { return !Has(move.removing, id); };
-  const bool needs_all = cause.move_waits_for_all || move.adding.size() < move.removing.size();
+  const bool needs_all = move.adding.size() < move.removing.size();
   return (!move.adding.empty() || !move.removing.empty()) && !Those(isr, stays).empty() &&
          IsWithin(Those(needs_all ? move.replicas : move.adding, stays), isr);
 }
@@ -92,13 +92,13 @@ class ChangeRules {
     const ReplicaMove move = Move();
     if (after_.replicas == move.replicas && AreSameMembers(after_.adding, move.adding) &&
         AreSameMembers(after_.removing, move.removing)) {
-      return after_.leader != -1 && IsMoveDone(move, after_.isr, cause_)
+      return after_.leader != -1 && IsMoveDone(move, after_.isr)
                  ? "a move that is done ends"
                  : nullptr;
     }
     const Ids rest = Those(move.replicas, [&](int32_t id) { return !Has(move.removing, id); });
     const bool is_done = !after_.is_moving() && after_.replicas == rest;
-    return is_done && IsMoveDone(move, after_.isr, cause_)
+    return is_done && IsMoveDone(move, after_.isr)
                ? nullptr
                : "replicas change as a move asks, and go when all that stay are in sync";
   }
@@ -277,8 +277,7 @@ bool IsOutdated(const ReferencePartition& partition, const ChangeCause& cause) {
       partition.isr.size() >= std::min(cause.min_insync, partition.replicas.size());
   return (!partition.eligible.empty() && (are_enough || !cause.tracks_eligible)) ||
          (partition.leader != -1 &&
-          IsMoveDone({partition.replicas, partition.adding, partition.removing}, partition.isr,
-                     cause));
+          IsMoveDone({partition.replicas, partition.adding, partition.removing}, partition.isr));
 }
 
 std::string BrokenRule(const ReferencePartition& partition, const std::set<int32_t>& active) {

@@ -33,11 +33,6 @@ struct ReferencePartition {
   bool is_recovering = false;
 
   bool is_moving() const { return !adding.empty() || !removing.empty(); }
-  // Added for a target that another one has replaced: needs metadata.version 4.
-  bool has_replaced() const {
-    return std::any_of(adding.begin(), adding.end(),
-                       [this](int32_t id) { return Has(removing, id); });
-  }
   friend bool operator==(const ReferencePartition&, const ReferencePartition&) = default;
 };
 
@@ -81,7 +76,6 @@ struct ChangeCause {
   bool is_unclean_allowed = false;
   bool sets_directories = false;  // the model does not track them
   bool tracks_eligible = true;
-  bool move_waits_for_all = true;
   std::optional<ReplicaMove> move;  // else the replicas stay who they are
 };
 

@@ -106,20 +106,7 @@ class ServiceRun {
     Submit(request);
   }
 
-  bool HasServicesLevel() const { return image().features().metadata_level() >= kServicesLevel; }
-
-  bool HasStandbyLevel() const {
-    return world_.options.bootstrap_metadata_level >= kPlacementLevel;
-  }
   static bool HasStandbys(const std::string& topic) { return topic != "shards-2"; }
-
-  void RaiseLevel(int32_t level) {
-    v1::UpdateFeaturesRequest request;
-    request.add_updates()->set_name(kMetadataVersionFeature);
-    request.mutable_updates(0)->set_level(level);
-    request.mutable_updates(0)->set_upgrade_type(v1::FEATURE_UPGRADE_TYPE_UPGRADE);
-    Submit(request);
-  }
 
   void StartNode(size_t place) {
     const Duration lease = std::chrono::milliseconds(random_.Between(1'000, 4'000));
@@ -127,7 +114,7 @@ class ServiceRun {
                                .is_released = random_.OneIn(1, 4),
                                .terms = {topics_, lease, 2 * lease, 2 * lease},
                                .longest_callback = lease / LogUniform(random_, 2, 200)};
-    if (options.is_released || !HasServicesLevel() || random_.OneIn(1, 3)) {
+    if (options.is_released || random_.OneIn(1, 3)) {
       options.id = kFirstServiceNodeId + static_cast<int32_t>(place);
     }
     if (!options.is_released && !random_.OneIn(1, 5)) {
@@ -157,13 +144,13 @@ class ServiceRun {
       config.set_name(key);
       config.set_value(value);
     };
-    if (HasServicesLevel() && random_.OneIn(1, 3)) {
+    if (random_.OneIn(1, 3)) {
       configure(kLevellingDelay, "2000");
     }
-    if (HasStandbyLevel() && HasStandbys(name)) {
+    if (HasStandbys(name)) {
       configure(kStandby, "true");
     }
-    if (HasStandbyLevel() && is_weighted_) {
+    if (is_weighted_) {
       configure(kLevellingByLoad, "true");
       configure(kMovesPerHour, "600");
     }
@@ -172,10 +159,6 @@ class ServiceRun {
 
   // Replaces the nodes that have ended, creates the missing topics, and ends some drains.
   void Repair() {
-    // The first leader stays at level 1 if a voter appears to run an older release.
-    if (image().features().metadata_level() < kClaimsLevel) {
-      RaiseLevel(world_.options.bootstrap_metadata_level);
-    }
     for (size_t place = 0; place < places_.size(); ++place) {
       if (places_[place] == nullptr || !places_[place]->is_running()) {
         StartNode(place);
@@ -217,8 +200,6 @@ class ServiceRun {
       v1::DeleteTopicsRequest request;
       request.add_topics()->set_name(*topics_.begin());
       Submit(request);
-    } else if (fault == 8 && !HasServicesLevel() && world_.options.seed % 2 == 0) {
-      RaiseLevel(kServicesLevel);
     }
   }
 
@@ -253,7 +234,7 @@ class ServiceRun {
       const bool has_candidate = std::ranges::count_if(places_, accepts) > (accepts(owner) ? 1 : 0);
       for (const client::Shard& shard : owner->Owned()) {
         const auto stands_by = [&shard](const ModelNode* node) { return node->IsStandbyOf(shard); };
-        const bool needs_one = has_candidate && HasStandbyLevel() && HasStandbys(shard.topic);
+        const bool needs_one = has_candidate && HasStandbys(shard.topic);
         if (std::ranges::count_if(places_, stands_by) != (needs_one ? 1 : 0)) {
           return false;
         }
@@ -329,9 +310,6 @@ SimOptions WithServiceLimits(SimOptions options) {
   options.judges_callers = false;
   options.max_clock_drift_ppm = std::min(options.max_clock_drift_ppm, kMaxServiceDriftPpm);
   options.max_clock_fault_ppm = kMaxServiceDriftPpm;
-  options.bootstrap_metadata_level = options.seed % 3 == 0   ? kClaimsLevel
-                                     : options.seed % 6 == 1 ? kServicesLevel
-                                                             : kPlacementLevel;
   return options;
 }
 

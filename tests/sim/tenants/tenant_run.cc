@@ -19,7 +19,7 @@ SimOptions DrawGeneration(const SimOptions& run, uint64_t generation, int64_t ge
   options.generation = generation;
   // A jump needs a date after 2025, and more time between two restores than the clocks differ.
   options.wall_clock_lead = std::chrono::days(1200 + 30 * generation);
-  options.bootstrap_metadata_level = options.highest_metadata_level = kMaxMetadataLevel;
+  options.bootstrap_metadata_level = kMaxMetadataLevel;
   options.etcd_slice = LogUniform(random, 1, 64);
   options.tenant_slice = static_cast<int32_t>(LogUniform(random, 1, 16));
   options.network.hold_permille =

@@ -85,7 +85,7 @@ TEST(BackupTest, GivesBackWhatItWasMadeFromHoweverItsBytesCome) {
 
 TEST(BackupTest, KeepsBlocks) {
   World world;
-  world.Apply(BootstrapRecords(kBlocksLevel));
+  world.Apply(BootstrapRecords(kMaxMetadataLevel));
   v1::BlockPrincipalRequest block;
   block.set_principal("User:bob");
   ASSERT_TRUE(world.Run(block).ok());

@@ -45,7 +45,7 @@ class BalanceFixture : public ControllerFixture {
   };
 
   void SetUp() override {
-    config.bootstrap_metadata_level = level;
+    config.bootstrap_metadata_level = kMaxMetadataLevel;
     controller().balance().SetBackground([this](const auto& work, const auto& then) {
       work();
       background_.push_back(then);
@@ -218,7 +218,6 @@ class BalanceFixture : public ControllerFixture {
     return report;
   }
 
-  int32_t level = kMaxMetadataLevel;
   std::map<int32_t, FakeBroker> brokers;
   std::map<PartitionKey, int64_t> sizes;
   std::map<PartitionKey, int64_t> write_rates;  // for each tick

@@ -1,4 +1,3 @@
-#include "server/metadata/metadata_level.h"
 #include "tests/unit/balance/balance_fixture.h"
 
 namespace kvorum::controller {
@@ -7,13 +6,10 @@ namespace {
 using testing::Contains;
 using testing::HasSubstr;
 
-// Outcomes are stored from level 8, and kept in memory below it.
-class BalanceOutcomeTest : public BalanceFixture, public testing::WithParamInterface<int32_t> {
+class BalanceOutcomeTest : public BalanceFixture {
  protected:
   using Outcome = v1::BalanceOutcome;
   static constexpr const char* kRebalance = "action: ACTION_REBALANCE";
-
-  BalanceOutcomeTest() { level = GetParam(); }
 
   void GrowToFourBrokers() {
     AddBrokers(3);
@@ -27,7 +23,7 @@ class BalanceOutcomeTest : public BalanceFixture, public testing::WithParamInter
   }
 };
 
-TEST_P(BalanceOutcomeTest, ARebalanceFollowsItsDryRunThroughARollingRestart) {
+TEST_F(BalanceOutcomeTest, ARebalanceFollowsItsDryRunThroughARollingRestart) {
   GrowToFourBrokers();
   const v1::BalanceStatus dry_run = Status(kRebalance);
   ASSERT_TRUE(Alter(kRebalance).ok());
@@ -54,7 +50,7 @@ TEST_P(BalanceOutcomeTest, ARebalanceFollowsItsDryRunThroughARollingRestart) {
   }
 }
 
-TEST_P(BalanceOutcomeTest, AnEmptyBrokerIsAwaitedForTenMinutes) {
+TEST_F(BalanceOutcomeTest, AnEmptyBrokerIsAwaitedForTenMinutes) {
   GrowToFourBrokers();
   brokers[4].is_up = false;
   ASSERT_TRUE(TickUntil([this] { return IsFenced(4); }));
@@ -65,21 +61,19 @@ TEST_P(BalanceOutcomeTest, AnEmptyBrokerIsAwaitedForTenMinutes) {
   EXPECT_THAT(Settle().outcome().reasons(), Contains(HasSubstr("Broker 4 stays empty")));
 }
 
-TEST_P(BalanceOutcomeTest, ACancellationIsKeptUntilTheNextOne) {
+TEST_F(BalanceOutcomeTest, ACancellationIsKeptUntilTheNextOne) {
   GrowToFourBrokers();
   ASSERT_TRUE(Alter(kRebalance).ok());
   Tick(3);
   ASSERT_TRUE(Alter("action: ACTION_CANCEL").ok());
   EXPECT_EQ(Settle().outcome().result(), Outcome::RESULT_CANCELLED);
-  EXPECT_EQ(MetadataLevelInUse(*committed), level);
   FailOver();
-  EXPECT_EQ(Status().has_outcome(), level >= kBalanceOutcomeLevel);
+  EXPECT_TRUE(Status().has_outcome());
   ASSERT_TRUE(Alter("action: ACTION_CANCEL").ok());
   EXPECT_FALSE(Status().has_outcome());
-  EXPECT_EQ(MetadataLevelInUse(*committed), kBalanceLevel);
 }
 
-TEST_P(BalanceOutcomeTest, NamesTheGoalsThatCannotBeReached) {
+TEST_F(BalanceOutcomeTest, NamesTheGoalsThatCannotBeReached) {
   AddBrokers(2);
   AddTopic("t", "assignments { replicas: 1 }", [] { return 850 * kMegabyte; });
   EXPECT_THAT(Status(kRebalance).notes(), Contains(HasSubstr("stays over the limit")));
@@ -89,7 +83,7 @@ TEST_P(BalanceOutcomeTest, NamesTheGoalsThatCannotBeReached) {
   EXPECT_THAT(outcome.reasons(), Contains(HasSubstr("of its share of the bytes")));
 }
 
-TEST_P(BalanceOutcomeTest, RelievesOneFullDirectoryOfAnEvenBroker) {
+TEST_F(BalanceOutcomeTest, RelievesOneFullDirectoryOfAnEvenBroker) {
   AddBrokers(2);
   brokers[1].disk_count = 2;
   brokers[1].other_bytes = 340 * kMegabyte;
@@ -102,7 +96,7 @@ TEST_P(BalanceOutcomeTest, RelievesOneFullDirectoryOfAnEvenBroker) {
   EXPECT_EQ(copied_bytes, copied);
 }
 
-TEST_P(BalanceOutcomeTest, WaitsForDeletedFilesBeforeItRelievesADiskAgain) {
+TEST_F(BalanceOutcomeTest, WaitsForDeletedFilesBeforeItRelievesADiskAgain) {
   AddBrokers(2);
   brokers[1].other_bytes = 650 * kMegabyte;
   AddTopic("t", "partition_count: 40 replication_factor: 1", [] { return 10 * kMegabyte; });
@@ -113,13 +107,9 @@ TEST_P(BalanceOutcomeTest, WaitsForDeletedFilesBeforeItRelievesADiskAgain) {
   EXPECT_THAT(Status().notes(), Contains(HasSubstr("broker 1 to delete")));
 }
 
-TEST_P(BalanceOutcomeTest, OnlyRepairsMoveAnExcludedTopic) {
+TEST_F(BalanceOutcomeTest, OnlyRepairsMoveAnExcludedTopic) {
   GrowToFourBrokers();
-  const absl::Status excluded = Alter("settings { excluded_topics { patterns: ['t*', 'u.*'] } }");
-  if (level < kBalanceOutcomeLevel) {
-    EXPECT_EQ(GetErrorReason(excluded), ErrorReason::UNSUPPORTED_VERSION);
-    return;
-  }
+  ASSERT_TRUE(Alter("settings { excluded_topics { patterns: ['t*', 'u.*'] } }").ok());
   EXPECT_FALSE(Alter("settings { excluded_topics { patterns: '^t$' } }").ok());
   EXPECT_THAT(Status().notes(), testing::ElementsAre(HasSubstr("u.* matches no topic")));
   EXPECT_EQ(Rebalance().result(), Outcome::RESULT_BEST_POSSIBLE);
@@ -131,7 +121,7 @@ TEST_P(BalanceOutcomeTest, OnlyRepairsMoveAnExcludedTopic) {
   EXPECT_FALSE(Status().settings().has_excluded_topics());
 }
 
-TEST_P(BalanceOutcomeTest, NamesTheBrokersThatHealingCannotUse) {
+TEST_F(BalanceOutcomeTest, NamesTheBrokersThatHealingCannotUse) {
   AddBrokers(2);
   brokers[2].reports = false;
   Tick(61);
@@ -141,8 +131,6 @@ TEST_P(BalanceOutcomeTest, NamesTheBrokersThatHealingCannotUse) {
   EXPECT_THAT(status.problems(), Contains(HasSubstr("Healing is on")));
   EXPECT_EQ(status.state(), v1::BalanceStatus::STATE_IDLE);
 }
-
-INSTANTIATE_TEST_SUITE_P(Levels, BalanceOutcomeTest, testing::Values(7, 8));
 
 }  // namespace
 }  // namespace kvorum::controller

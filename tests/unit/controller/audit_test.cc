@@ -107,20 +107,6 @@ TEST_F(AuditTest, WhatABrokerSaysOfItselfNamesNobodyElse) {
   EXPECT_EQ(LastReason().principal(), "User:alice") << "an operator does that";
 }
 
-TEST_F(AuditTest, BelowItsLevelOnlyTheReasonIsKept) {
-  v1::UpdateFeaturesRequest down = UpgradeFeature(kMetadataVersionFeature, kReasonsLevel);
-  down.mutable_updates(0)->set_upgrade_type(v1::FEATURE_UPGRADE_TYPE_SAFE_DOWNGRADE);
-  Do(down);
-  EXPECT_EQ(LastReason().principal(), "") << "what follows the downgrade is of the lower level";
-  v1::PutEntryRequest request = Put("k");
-  request.mutable_options()->set_reason("because");
-  Do(request);
-  EXPECT_EQ(LastReason().reason(), "because");
-  EXPECT_EQ(LastReason().principal(), "");
-  Do(UpgradeFeature(kMetadataVersionFeature, kCallersLevel));
-  EXPECT_EQ(LastReason().principal(), "User:alice") << "what follows the upgrade is of the higher";
-}
-
 TEST_F(AuditTest, ALineTellsOfAccessControlWhenItIsCommitted) {
   const CommandHeard created = Submit(Allow("User:bob"));
   EXPECT_THAT(lines, SizeIs(0));

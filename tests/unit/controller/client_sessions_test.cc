@@ -172,12 +172,6 @@ TEST_F(ClientSessionsTest, OneOwnersWaitsLeaveSpaceForAnotherAndEndWhenCancelled
   EXPECT_TRUE(Acquire(Open())->is_waiting());
 }
 
-TEST_F(ClientSessionsTest, NoneIsOpenedBelowItsLevel) {
-  config.bootstrap_metadata_level = kSessionsLevel - 1;
-  Activate();
-  EXPECT_EQ(TryOpen()->reason(), ErrorReason::UNSUPPORTED_VERSION);
-}
-
 TEST_F(ClientSessionsTest, ASessionIsItsOpenersAndRightsCountAtTheGrant) {
   constexpr auto kEntries = v1::ACL_RESOURCE_TYPE_ENTRY;
   config.access.authorization = Authorization::kOn;
@@ -210,10 +204,9 @@ TEST_F(ClientSessionsTest, ASessionIsItsOpenersAndRightsCountAtTheGrant) {
   EXPECT_EQ(waiting->reason(), ErrorReason::ENTRY_AUTHORIZATION_FAILED);
 }
 
-TEST_F(ClientSessionsTest, ABlockEndsTheSessionsOfItsPrincipalAtEveryLevel) {
+TEST_F(ClientSessionsTest, ABlockEndsTheSessionsOfItsPrincipal) {
   constexpr auto kEntries = v1::ACL_RESOURCE_TYPE_ENTRY;
   config.access.authorization = Authorization::kOn;
-  config.bootstrap_metadata_level = kSessionsLevel;
   Activate();
   caller = SuperUser();
   Do(CreateAcls({AllowUser("*", v1::ACL_OPERATION_ALL, kEntries, "*")}));
@@ -237,11 +230,6 @@ TEST_F(ClientSessionsTest, ABlockEndsTheSessionsOfItsPrincipalAtEveryLevel) {
 
   // The leader changes before it has ended the session.
   caller = SuperUser();
-  v1::UpdateFeaturesRequest upgrade;
-  upgrade.add_updates()->set_name(kMetadataVersionFeature);
-  upgrade.mutable_updates(0)->set_level(kBlocksLevel);
-  upgrade.mutable_updates(0)->set_upgrade_type(v1::FEATURE_UPGRADE_TYPE_UPGRADE);
-  Do(upgrade);
   Do(BlockRequest("User:bob"));
   ASSERT_NE(committed->blocks().Find("User:bob"), nullptr);
   controller().Deactivate();

@@ -13,8 +13,8 @@ class ExclusiveTopicsFixture : public ControllerFixture {
   static constexpr std::chrono::seconds kLease{5};
   static constexpr int kShards = 6;
 
-  void Start(int32_t level) {
-    config.bootstrap_metadata_level = level;
+  void Start() {
+    config.bootstrap_metadata_level = kMaxMetadataLevel;
     config.broker_session_timeout = std::chrono::seconds(3600);
     Activate();
   }

@@ -14,12 +14,12 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-// The rules of level 8, at which a leader changes before its claim is released.
+// The nodes have fixed ids and report no progress.
 class ExclusiveTopicsTest : public ExclusiveTopicsFixture {
  protected:
   // Broker 1 holds all partitions.
   void SetUp() override {
-    Start(kClaimsLevel);
+    Start();
     Join(1);
     CreateShards(kShards);
     ASSERT_EQ(Sync(1).granted_size(), kShards);
@@ -146,13 +146,6 @@ TEST_F(ExclusiveTopicsTest, RefusesBadCallsAndManualChanges) {
   move.mutable_partitions(0)->add_replicas(2);
   Do(move);
   EXPECT_EQ(committed->topics().LoadOf(BrokerId(2)).replicas, 0);
-}
-
-TEST_F(ExclusiveTopicsTest, ADowngradeIsPossibleOnceTheyAreGone) {
-  DeleteShards();
-  EXPECT_EQ(MetadataLevelInUse(*committed), kClaimsLevel);
-  Pass(kLease);
-  EXPECT_LT(MetadataLevelInUse(*committed), kClaimsLevel);
 }
 
 TEST_F(ExclusiveTopicsTest, RandomChangesStayBalancedAndSurviveASnapshot) {

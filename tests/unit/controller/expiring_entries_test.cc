@@ -128,13 +128,5 @@ TEST_F(ExpiringEntriesTest, DueEntriesAreRemovedInSmallTurns) {
   EXPECT_EQ(controller().latest()->entries().total.count, 0);
 }
 
-TEST_F(ExpiringEntriesTest, NeedsLevelTen) {
-  config.bootstrap_metadata_level = kStoreLevel - 1;
-  Activate();
-  const CommandHeard heard = Submit(Expiring("k", 1));
-  CommitAll();
-  EXPECT_EQ(heard->reason(), ErrorReason::UNSUPPORTED_VERSION);
-}
-
 }  // namespace
 }  // namespace kvorum::controller

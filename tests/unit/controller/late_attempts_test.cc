@@ -53,8 +53,7 @@ TEST_F(LateAttemptsTest, EmptyResultOfARetryOutlastsAFailover) {
   EXPECT_NE(committed->entries().Find("jobs/1"), nullptr);
 }
 
-TEST_F(LateAttemptsTest, ErrorOfARetryIsKeptWithItsFactsAtEveryLevel) {
-  config.bootstrap_metadata_level = 0;
+TEST_F(LateAttemptsTest, ErrorOfARetryIsKeptWithItsFacts) {
   Start();
   v1::CommitRequest request;
   request.add_operations()->mutable_delete_entry()->set_key("k");

@@ -2,50 +2,75 @@
 
 #include "server/metadata/metadata_level.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "server/metadata/features/features_commands.h"
+#include "tests/support/access.h"
 #include "tests/support/requests.h"
 #include "tests/unit/controller/controller_fixture.h"
 
 namespace kvorum::controller {
 namespace {
 
+using testing::AllOf;
+using testing::HasSubstr;
+using testing::Not;
+
 class MetadataLevelTest : public ControllerFixture {
  protected:
-  static v1::AlterConfigsRequest SetConfig() {
-    v1::AlterConfigsRequest request;
-    v1::AlterConfigsRequest::Item& item = *request.add_resources();
-    item.mutable_resource()->set_type(v1::CONFIG_RESOURCE_TYPE_BROKER);
-    item.add_operations()->set_name("log.roll.ms");
-    item.mutable_operations(0)->set_operation(v1::CONFIG_OPERATION_SET);
-    item.mutable_operations(0)->set_value("7");
-    return request;
-  }
+  MetadataLevelTest() { config.bootstrap_metadata_level = kMaxMetadataLevel; }
+
   static v1::UpdateFeaturesRequest Upgrade() {
     return UpgradeFeature(kMetadataVersionFeature, kMaxMetadataLevel);
   }
   int32_t level() { return controller().latest()->features().metadata_level(); }
+  // Commits `records` at `old_level`, as a leader of an earlier release did.
+  void CommitOld(int32_t old_level, std::vector<v1::MetadataRecord> records = {}) {
+    records.insert(records.begin(), BootstrapRecords(old_level).front());
+    log.Append(now, kEpoch, static_cast<int32_t>(records.size()),
+               std::make_shared<const std::string>(EncodeRecords(records)));
+    CommitAll();
+  }
+  v1::MetadataRecord AclRecord(v1::AclOperation operation, const std::string& host) {
+    v1::MetadataRecord record;
+    v1::AccessControlEntryRecord& acl = *record.mutable_access_control_entry();
+    acl.set_id(Uuid::FromRandom(ids_).ToBytes());
+    *acl.mutable_binding() = AllowUser("alice", operation, v1::ACL_RESOURCE_TYPE_TOPIC, "orders");
+    acl.mutable_binding()->set_host(host);
+    return record;
+  }
+  // Returns the reason why an activation fails, or an empty string.
+  std::string TryToActivate() {
+    Activate();
+    EXPECT_EQ(controller().is_active(), controller().raise_obstacle().ok());
+    return MessageOf(controller().raise_obstacle());
+  }
+
+ private:
+  Random ids_{3};
 };
 
 TEST_F(MetadataLevelTest, ARecordBeyondTheFinalizedLevelIsNotWritten) {
+  CommitOld(10);
   Activate();
-  const CommandHeard refused = Submit(SetConfig());
+  v1::CreateTenantRequest tenant;
+  tenant.set_name("app");
+  const CommandHeard refused = Submit(tenant);
   EXPECT_EQ(refused->reason(), ErrorReason::UNSUPPORTED_VERSION);
-  EXPECT_TRUE(log.batches.empty());
-  v1::AlterConfigsRequest asked = SetConfig();
+  v1::CreateTenantRequest asked = tenant;
   asked.mutable_options()->set_validate_only(true);
   EXPECT_EQ(Submit(asked)->reason(), ErrorReason::UNSUPPORTED_VERSION) << "nor promised";
+  EXPECT_EQ(log.batches.size(), 1U);
 
   const CommandHeard upgraded = Submit(Upgrade());
-  const CommandHeard set = Submit(SetConfig());
+  const CommandHeard created = Submit(tenant);
   CommitAll();
   EXPECT_TRUE(upgraded->is_ok()) << upgraded->status();
-  EXPECT_TRUE(set->is_ok()) << set->status();
-  EXPECT_EQ(committed->configs().configs.size(), 1u);
+  EXPECT_TRUE(created->is_ok()) << created->status();
 }
 
 TEST_F(MetadataLevelTest, ANewLogBeginsAtTheNewestLevel) {
-  config.bootstrap_metadata_level = kMaxMetadataLevel;
   Activate();
   EXPECT_EQ(level(), kMaxMetadataLevel);
   ASSERT_EQ(log.batches.size(), 1u);
@@ -56,30 +81,82 @@ TEST_F(MetadataLevelTest, ANewLogBeginsAtTheNewestLevel) {
   EXPECT_EQ(log.batches.size(), 1u) << "once";
 }
 
-TEST_F(MetadataLevelTest, ALogWithContentStaysAtItsLevel) {
+TEST_F(MetadataLevelTest, ALeaderRaisesEveryOldLevelToExactlyTen) {
+  for (int32_t old_level = 1; old_level <= 11; ++old_level) {
+    CommitOld(old_level);
+    ASSERT_EQ(TryToActivate(), "");
+    EXPECT_EQ(level(), std::max(old_level, 10));
+    CommitAll();
+    controller().Deactivate();
+  }
+}
+
+TEST_F(MetadataLevelTest, OnlyAVoterThatReportsALowerMaximumPreventsTheRaise) {
+  CommitOld(8);
+  log.voters = {
+      {NodeId{1}, LevelRange()}, {NodeId{2}, std::nullopt}, {NodeId{3}, LevelRange{1, 9}}};
+  EXPECT_THAT(TryToActivate(), HasSubstr("voter 3 supports at most level 9"));
+  EXPECT_EQ(log.batches.size(), 1U);
+  log.voters[2].levels = LevelRange{1, 10};
+  ASSERT_EQ(TryToActivate(), "");
+  EXPECT_EQ(level(), 10);
+}
+
+TEST_F(MetadataLevelTest, ARaiseThatChangesTheMeaningOfAclsListsThemAndWaits) {
+  CommitOld(5, {AclRecord(v1::ACL_OPERATION_READ, "10.0.0.0/8"),
+                AclRecord(v1::ACL_OPERATION_ALL, "*")});
+  const auto names_range = HasSubstr("ALLOW READ on 'orders' for 'User:alice' from 10.0.0.0/8");
+  const auto names_all = HasSubstr("ALLOW ALL on 'orders' for 'User:alice'");
+  EXPECT_THAT(TryToActivate(), AllOf(names_range, names_all, HasSubstr("accept-upgrade-changes")));
+  CommitOld(8);
+  EXPECT_THAT(TryToActivate(), AllOf(Not(names_range), names_all));
+  CommitOld(9);
+  EXPECT_EQ(TryToActivate(), "");
+}
+
+TEST_F(MetadataLevelTest, AnAcceptedRaiseRewritesNoAcl) {
+  config.accepts_upgrade_changes = true;
+  CommitOld(5, {AclRecord(v1::ACL_OPERATION_ALL, "10.0.0.0/8")});
+  ASSERT_EQ(TryToActivate(), "");
+  EXPECT_EQ(level(), 10);
+  EXPECT_EQ(controller().latest()->acls().state_hash, committed->acls().state_hash);
+}
+
+TEST_F(MetadataLevelTest, TheRaiseFencesOnlyTheBrokersThatCannotReadTheNewLevel) {
+  std::vector<v1::MetadataRecord> brokers;
+  for (const int32_t highest : {9, 10}) {  // also the broker's id
+    v1::RegisterBrokerRecord& broker = *brokers.emplace_back().mutable_register_broker();
+    broker.set_broker_id(highest);
+    broker.set_broker_epoch(log.log_end_offset().value() + std::ssize(brokers));
+    broker.set_incarnation_id(std::string(Uuid::kBytes, static_cast<char>(highest)));
+    broker.add_features()->set_name(kMetadataVersionFeature);
+    broker.mutable_features(0)->set_max_level(highest);
+  }
+  CommitOld(9, brokers);
   Activate();
-  Submit(Put("k"));
   CommitAll();
-  controller().Deactivate();
-  ControllerConfig newer = config;
-  newer.bootstrap_metadata_level = kMaxMetadataLevel;
-  ActiveController later(newer, kGeneration, log, Random(1));
-  later.Activate(now, Epoch{8}, committed);
-  EXPECT_EQ(later.latest()->features().metadata_level(), kMinMetadataLevel);
+  for (const v1::MetadataRecord& record : brokers) {
+    const v1::RegisterBrokerRecord& broker = record.register_broker();
+    const ReportHeard heard =
+        Report(Heartbeat(broker.broker_id(), broker.broker_epoch(), log.log_end_offset()));
+    CommitAll();
+    EXPECT_TRUE(heard->is_ok()) << heard->status();
+  }
+  EXPECT_FALSE(committed->brokers().IsActive(BrokerId(9)));
+  EXPECT_TRUE(committed->brokers().IsActive(BrokerId(10)));
 }
 
 TEST_F(MetadataLevelTest, ANewLogStaysBehindForAVoterThatIsOlder) {
-  config.bootstrap_metadata_level = kMaxMetadataLevel;
   log.voters = {
-      {NodeId{1}, LevelRange()}, {NodeId{2}, std::nullopt}, {NodeId{3}, LevelRange{1, 1}}};
+      {NodeId{1}, LevelRange()}, {NodeId{2}, std::nullopt}, {NodeId{3}, LevelRange{1, 11}}};
   Activate();
   EXPECT_EQ(level(), kMinMetadataLevel);
-  EXPECT_TRUE(log.batches.empty());
 }
 
 TEST_F(MetadataLevelTest, AnUpgradeAsksTheVoters) {
+  CommitOld(10);
   Activate();
-  log.voters = {{NodeId{1}, LevelRange()}, {NodeId{2}, LevelRange{1, 1}}};
+  log.voters = {{NodeId{1}, LevelRange()}, {NodeId{2}, LevelRange{1, 10}}};
   const CommandHeard refused = Submit(Upgrade());
   ASSERT_TRUE(refused->is_ok());
   EXPECT_EQ(std::get<v1::UpdateFeaturesResponse>(**refused->reply).results(0).status().reason(),

@@ -16,7 +16,6 @@ using std::chrono::seconds;
 class PlacementRulesTest : public ServicesTest {
  protected:
   PlacementRulesTest() {
-    level = kPlacementLevel;
     config.limits.max_ephemeral_nodes = 100;
   }
 
@@ -96,7 +95,6 @@ TEST_F(PlacementRulesTest, PartitionsFollowTheCapacitiesAlsoAfterAFailover) {
   const int32_t unknown = ArriveIn("");
   Serve({});
   EXPECT_THAT((std::array{Held(first), Held(unknown), Held(large)}), testing::ElementsAre(1, 2, 3));
-  EXPECT_EQ(MetadataLevelInUse(*committed), kPlacementLevel);
   FailOver();
   Serve(kLease);
   EXPECT_EQ(Placement().moves_size(), 0);

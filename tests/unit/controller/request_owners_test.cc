@@ -6,6 +6,7 @@
 #include "server/metadata/image_writer.h"
 #include "server/metadata/metadata_level.h"
 #include "tests/support/access.h"
+#include "server/metadata/features/features_commands.h"
 #include "tests/unit/controller/controller_fixture.h"
 
 namespace kvorum::controller {
@@ -13,8 +14,8 @@ namespace {
 
 class RequestOwnersTest : public ControllerFixture {
  protected:
-  void Start(int32_t level = kRequestOwnersLevel) {
-    config.bootstrap_metadata_level = level;
+  void Start() {
+    config.bootstrap_metadata_level = kMaxMetadataLevel;
     Activate();
     CommitAll();
   }
@@ -59,13 +60,15 @@ class RequestOwnersTest : public ControllerFixture {
     EXPECT_EQ(committed->StateHash(), hash);
     Activate();
   }
-  v1::UpdateFeaturesRequest ChangeLevel(int32_t level, v1::FeatureUpgradeType type) {
-    v1::UpdateFeaturesRequest request;
-    auto& item = *request.add_updates();
-    item.set_name(kMetadataVersionFeature);
-    item.set_level(level);
-    item.set_upgrade_type(type);
-    return WithNewId(request);
+  // Replays a downgrade to level 5 by an earlier release, which the next leader raises again.
+  void ReplayOldDowngrade() {
+    controller().Deactivate();
+    log.Append(now, kEpoch, 1,
+               std::make_shared<const std::string>(EncodeRecords(BootstrapRecords(5))));
+    CommitAll();
+    EXPECT_FALSE(table().HasOwners());
+    Activate();
+    CommitAll();
   }
   // Creates the topic `name`, and names 999 others that are `filler` plus a number.
   v1::CreateTopicsRequest ManyTopics(const std::string& name, const std::string& filler) {
@@ -97,27 +100,22 @@ TEST_F(RequestOwnersTest, AnIdBelongsToItsPrincipal) {
 }
 
 TEST_F(RequestOwnersTest, AnIdFromBeforeTheUpgradeMatchesAnyone) {
-  Start(kSessionsLevel);
+  Start();
   const auto request = WithNewId(Put("k"));
   EXPECT_TRUE(Executes("alice", request));
-  EXPECT_TRUE(Executes("admin", ChangeLevel(6, v1::FEATURE_UPGRADE_TYPE_UPGRADE)));
+  ReplayOldDowngrade();
   EXPECT_FALSE(Executes("alice", request));
   EXPECT_FALSE(Executes("bob", request));
 }
 
-TEST_F(RequestOwnersTest, ADowngradeKeepsTheIdsAndDropsTheirOwners) {
+TEST_F(RequestOwnersTest, AReplayedDowngradeKeepsTheIdsAndDropsTheirOwners) {
   config.requests.max_count = 10;
   Start();
   Flood("carol", 20);
   const auto request = WithNewId(Put("k"));
   EXPECT_TRUE(Executes("alice", request));
   EXPECT_TRUE(Executes("bob", request));
-  auto downgrade = ChangeLevel(5, v1::FEATURE_UPGRADE_TYPE_SAFE_DOWNGRADE);
-  auto colliding = downgrade;
-  *colliding.mutable_options() = request.options();
-  EXPECT_EQ(Send("admin", colliding)->reason(), ErrorReason::REQUEST_ID_REUSED);
-  EXPECT_TRUE(Executes("admin", downgrade));
-  EXPECT_FALSE(table().HasOwners());
+  ReplayOldDowngrade();
   RestartFromSnapshot();
   EXPECT_FALSE(Executes("alice", request));
 }
@@ -207,22 +205,17 @@ TEST_F(RequestOwnersTest, ARetryOlderThanTheRetentionIsUnknown) {
   EXPECT_FALSE(Executes("bob", Aged(request, config.requests.max_age_ms))) << "it is still known";
 }
 
-TEST_F(RequestOwnersTest, AnEvictedRetryIsUnknownAtEveryLevel) {
+TEST_F(RequestOwnersTest, AnEvictedRetryIsUnknown) {
   config.requests.max_count = 10;
-  Start(kSessionsLevel);
-  for (const bool upgrade : {false, true}) {
-    if (upgrade) {
-      EXPECT_TRUE(Executes("admin", ChangeLevel(6, v1::FEATURE_UPGRADE_TYPE_UPGRADE)));
-    }
-    const auto request = WithNewId(Put("k"));
-    EXPECT_TRUE(Executes("alice", request));
-    now.wall_ms += 1'000;
-    Flood("alice", 30);
-    now.wall_ms += 5'000;
-    RestartFromSnapshot();
-    EXPECT_EQ(Send("alice", Aged(request, 6'000))->reason(), ErrorReason::OUTCOME_UNKNOWN);
-    EXPECT_TRUE(Executes("alice", Aged(WithNewId(Put("k")), 1'000))) << "newer than any eviction";
-  }
+  Start();
+  const auto request = WithNewId(Put("k"));
+  EXPECT_TRUE(Executes("alice", request));
+  now.wall_ms += 1'000;
+  Flood("alice", 30);
+  now.wall_ms += 5'000;
+  RestartFromSnapshot();
+  EXPECT_EQ(Send("alice", Aged(request, 6'000))->reason(), ErrorReason::OUTCOME_UNKNOWN);
+  EXPECT_TRUE(Executes("alice", Aged(WithNewId(Put("k")), 1'000))) << "newer than any eviction";
 }
 
 TEST_F(RequestOwnersTest, EvictionsOfOnePrincipalDoNotRefuseTheRetriesOfAnother) {

@@ -11,7 +11,6 @@ namespace {
 class ServiceFailuresTest : public ServicesTest {
  protected:
   ServiceFailuresTest() {
-    level = kPlacementLevel;
     config.limits.max_ephemeral_nodes = 100;
   }
 
@@ -190,7 +189,6 @@ TEST_F(ServiceFailuresTest, AnOperatorsParkingSurvivesAFailover) {
   EXPECT_EQ(Held(first), kShards - 2);
   EXPECT_THAT(Service().parked_by_operator().indexes(), testing::ElementsAre(1, 4));
   EXPECT_EQ(Service().unserved_count(), 0);
-  EXPECT_EQ(MetadataLevelInUse(*committed), kPlacementLevel);
   EXPECT_NE(Move(1, {first}), 0);
   EditParked(v1::CONFIG_OPERATION_SUBTRACT, "4");
   Settle();

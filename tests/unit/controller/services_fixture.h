@@ -18,7 +18,7 @@ class ServicesTest : public ExclusiveTopicsFixture {
   // The node `first` has all partitions open.
   void SetUp() override {
     config.max_idle_interval = {};
-    Start(level);
+    Start();
     CreateShards(kShards);
     first = Arrive();
     Settle();
@@ -69,7 +69,6 @@ class ServicesTest : public ExclusiveTopicsFixture {
     return std::get<v1::AlterConfigsResponse>(reply).results(0).status().code();
   }
 
-  int32_t level = kServicesLevel;
   int32_t first = -1;
   char incarnation = 0;
 };

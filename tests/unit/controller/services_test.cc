@@ -144,12 +144,10 @@ TEST_F(ServicesTest, AnEphemeralRegistrationEndsWithItsLeaseOrARestore) {
   EXPECT_EQ(Arrive(pod), second);
   EXPECT_TRUE(
       RestoredImage(committed, RestoredBrokers::kHeldBack, 0).value()->brokers().brokers.empty());
-  EXPECT_EQ(MetadataLevelInUse(*committed), kServicesLevel);
   Pass(kLease);
   EXPECT_EQ(Do(nodes[second])->reason(), ErrorReason::BROKER_ID_NOT_REGISTERED);
   EXPECT_TRUE(committed->brokers().brokers.empty());
   EXPECT_EQ(committed->topics().LoadOf(BrokerId(first)).replicas, 0);
-  EXPECT_EQ(MetadataLevelInUse(*committed), kClaimsLevel);
   EXPECT_NE(Arrive(), second);
 }
 

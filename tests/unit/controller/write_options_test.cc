@@ -210,16 +210,6 @@ TEST_F(WriteOptionsTest, ReasonsAreBoundedAndPrintable) {
   EXPECT_EQ(Submit(request)->reason(), ErrorReason::INVALID_REQUEST);
 }
 
-class OldLevelTest : public ControllerFixture {};
-
-TEST_F(OldLevelTest, AReasonNeedsItsLevel) {
-  Activate();
-  v1::PutEntryRequest request = Put("k");
-  request.mutable_options()->set_reason("because");
-  EXPECT_EQ(Submit(request)->reason(), ErrorReason::UNSUPPORTED_VERSION);
-  EXPECT_TRUE(log.batches.empty());
-}
-
 TEST_F(WriteOptionsTest, ATransactionIsOneBatchCarriedOutOnce) {
   RegisterUnfenced(1);
   const size_t batches = log.batches.size();

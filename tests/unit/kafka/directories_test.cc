@@ -127,7 +127,6 @@ TEST_F(KafkaDirectoriesTest, HintsOmitUnchangedFieldsAndNameAnOnlyDirectory) {
   const Uuid unassigned({0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1});
   EXPECT_THAT(Translated<kafka::PartitionRecord>(record).directories,
               ElementsAre(Dir('a'), unassigned, Dir('e')));
-  EXPECT_FALSE(CheckLevelAllows({record}, kKafkaHintsLevel - 1).ok());
 
   record.mutable_partition_change()->set_topic_id(world_.topic("t").id.ToBytes());
   EXPECT_TRUE(Translated<kafka::PartitionChangeRecord>(record).isr.has_value());

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "server/metadata/configs/config_keys.h"
+#include "server/metadata/features/level_raise.h"
 #include "tests/unit/kafka/partition_world.h"
 
 namespace kvorum {
@@ -22,7 +23,7 @@ class ElectionRulesTest : public ::testing::TestWithParam<bool> {
     world_.Start(1, /*was_clean=*/false);
   }
 
-  PartitionWorld world_{kElectionRulesLevel, GetParam(), {1, 2}};
+  PartitionWorld world_{GetParam(), {1, 2}};
 };
 
 INSTANTIATE_TEST_SUITE_P(Elr, ElectionRulesTest, ::testing::Bool());
@@ -100,34 +101,34 @@ TEST_P(ElectionRulesTest, ACancellationKeepsTheLastLeader) {
   EXPECT_EQ(world_.leader(), 3);
 }
 
-TEST(ElectionRulesLevelTest, TheUpgradeCompletesAMoveThatWaitedForADeadReplica) {
-  PartitionWorld world(kKafkaLevel, /*has_elr=*/true, {1, 2, 3});
+TEST(ElectionRulesLevelTest, AMoveToFewerReplicasWaitsForAllOfThem) {
+  PartitionWorld world(/*has_elr=*/true, {1, 2, 3});
   world.Fence(2);
   world.Move({1, 2, 4});
   world.ReportIsr("t", 0, {1, 3, 4});
-  EXPECT_TRUE(world.Get().is_reassigning());
-  ASSERT_THAT(world.SetFeature(kMetadataVersionFeature, kElectionRulesLevel), ItemIsOk());
   EXPECT_THAT(Ids(world.Get().replicas), ElementsAre(1, 2, 4));
   world.Move({1, 2});
-  EXPECT_TRUE(world.Get().is_reassigning()) << "a move to fewer replicas waits for all of them";
+  EXPECT_TRUE(world.Get().is_reassigning());
 }
 
-TEST(ElectionRulesLevelTest, TheUpgradeConvertsAnOfflinePartition) {
-  PartitionWorld world(kKafkaLevel, /*has_elr=*/false, {1, 2});
+TEST(ElectionRulesLevelTest, TheRaiseFromLevelSixConvertsAnOfflinePartition) {
+  PartitionWorld world(/*has_elr=*/true, {1, 2});
   world.Fence(1);
   world.Fence(2);
+  // Level 6 tracked eligible replicas although Kafka's feature was off.
+  std::vector<v1::MetadataRecord> old_state = BootstrapRecords(6);
+  old_state.emplace_back().mutable_feature_level()->set_name(kKafkaElrFeature);
+  world.Apply(old_state);
   EXPECT_THAT(Ids(world.Get().elr), ElementsAre(1, 2));
-  ASSERT_THAT(world.SetFeature(kMetadataVersionFeature, kElectionRulesLevel), ItemIsOk());
+  EXPECT_THAT(MessageOf(CheckRaiseKeepsMeaning(world.image())),
+              ::testing::HasSubstr("eligible.leader.replicas.version is 0"));
+  world.Apply(PartitionUpdatesForRaise(world.image()));
   EXPECT_THAT(Ids(world.Get().isr), ElementsAre(2));
   EXPECT_THAT(Ids(world.Get().elr), IsEmpty());
-  EXPECT_THAT(world.SetFeature(kMetadataVersionFeature, kKafkaLevel),
-              ItemHasReason(ErrorReason::INVALID_UPDATE_VERSION));
-  world.Unfence(2);
-  EXPECT_THAT(world.SetFeature(kMetadataVersionFeature, kKafkaLevel), ItemIsOk());
 }
 
 TEST(ElectionRulesLevelTest, TurningElrOnLeavesOneMinimumForAllBrokers) {
-  PartitionWorld world(kElectionRulesLevel, /*has_elr=*/false, {1});
+  PartitionWorld world(/*has_elr=*/false, {1});
   ASSERT_THAT(world.SetConfig(kMinInsyncReplicas, ""), ItemIsOk());
   ASSERT_THAT(world.SetConfig(kMinInsyncReplicas, "3", "1"), ItemIsOk());
   ASSERT_THAT(world.SetFeature(kKafkaElrFeature, 1), ItemIsOk());

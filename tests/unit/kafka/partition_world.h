@@ -13,10 +13,10 @@ namespace kvorum {
 // A Kafka cluster with a minimum ISR of 2, brokers 1 to 4 with one disk each, and one partition.
 class PartitionWorld : public World {
  public:
-  PartitionWorld(int32_t level, bool has_elr, const std::vector<int32_t>& replicas,
+  PartitionWorld(bool has_elr, const std::vector<int32_t>& replicas,
                  uint64_t seed = 1)
       : World(seed) {
-    Apply(BootstrapRecords(level));
+    Apply(BootstrapRecords(kMaxMetadataLevel));
     voters() = {KafkaController(9001)};
     EXPECT_TRUE(Run(EnableKafka("4.4")).ok());
     EXPECT_THAT(SetFeature(kKafkaElrFeature, has_elr ? 1 : 0), ItemIsOk());

@@ -16,7 +16,7 @@ namespace {
 
 class RecordModel {
  public:
-  RecordModel(int32_t level, uint64_t seed) : world_(level, seed % 2 == 0, {1, 2, 3}, seed) {}
+  explicit RecordModel(uint64_t seed) : world_(seed % 2 == 0, {1, 2, 3}, seed) {}
 
   // Returns the first violation, or an empty string.
   std::string Run() {
@@ -163,17 +163,8 @@ class RecordModel {
 
 TEST(RecordModelTest, NoAcknowledgedRecordIsLostAndEveryPartitionRecovers) {
   for (uint64_t seed = 1; seed <= 1'000; ++seed) {
-    ASSERT_EQ(RecordModel(kElectionRulesLevel, seed).Run(), "") << "seed " << seed;
+    ASSERT_EQ(RecordModel(seed).Run(), "") << "seed " << seed;
   }
-}
-
-TEST(RecordModelTest, FindsTheLossUnderTheRulesOfLevelSix) {
-  std::set<std::string> violations;
-  for (uint64_t seed = 1; seed <= 100; ++seed) {
-    violations.insert(RecordModel(kKafkaLevel, seed).Run());
-  }
-  EXPECT_TRUE(
-      violations.contains("the leader lacks an acknowledged record that another replica has"));
 }
 
 }  // namespace

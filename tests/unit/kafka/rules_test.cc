@@ -63,7 +63,7 @@ TEST_F(KafkaRulesTest, EnablingIsOneCommitAndCanBeRepeated) {
   EXPECT_THAT(Refusal(EnableKafka("4.1", 3)), HasSubstr("already enabled"));
 }
 
-TEST_F(KafkaRulesTest, EnablingChecksItsArgumentsTheLevelAndTheVoters) {
+TEST_F(KafkaRulesTest, EnablingChecksItsArgumentsAndTheVoters) {
   EXPECT_THAT(Refusal(EnableKafka("4.10")), HasSubstr("use one of 4.0, 4.1, 4.2"));
   EXPECT_THAT(Refusal(EnableKafka("4.1", 0)), HasSubstr("min.insync.replicas"));
   EXPECT_EQ(Refusal(EnableKafka("4.0", 0)), "");
@@ -71,8 +71,6 @@ TEST_F(KafkaRulesTest, EnablingChecksItsArgumentsTheLevelAndTheVoters) {
   EXPECT_THAT(Refusal(), HasSubstr("controller 9002 is unreachable"));
   world_.voters().back().levels = LevelRange();
   EXPECT_THAT(Refusal(), HasSubstr("controller 9002 has no Kafka listener"));
-  world_.Apply(BootstrapRecords(kSessionsLevel));
-  EXPECT_THAT(Refusal(), HasSubstr("feature upgrade metadata.version=6"));
 }
 
 TEST_F(KafkaRulesTest, EnablingRefusesMetadataThatBrokersCannotUse) {
@@ -114,7 +112,6 @@ TEST_F(KafkaRulesTest, FeaturesStayWithinWhatBrokersCanLoad) {
   EXPECT_THAT(SetLevel(kKraftVersionFeature, 0), refused);
   EXPECT_THAT(SetLevel(kKraftVersionFeature, 1), ItemIsOk());
   EXPECT_THAT(SetLevel(kKraftVersionFeature, 2), refused);
-  EXPECT_THAT(SetLevel(kMetadataVersionFeature, kSessionsLevel), refused);
   EXPECT_THAT(SetLevel(kKafkaElrFeature, 1), ItemIsOk());
   EXPECT_THAT(SetLevel(kKafkaVersionFeature, 29), ItemIsOk());
   EXPECT_THAT(SetLevel(kKafkaVersionFeature, 25), ItemIsOk());
@@ -159,7 +156,7 @@ TEST_F(KafkaRulesTest, TopicNamesAndIdsSuitKafkasTools) {
   }
 }
 
-TEST_F(KafkaRulesTest, OtherClustersWriteNothingOfLevelSix) {
+TEST_F(KafkaRulesTest, OtherClustersWriteNoFieldsOfKafka) {
   v1::RegisterBrokerRequest request = world_.Registration(3);
   request.mutable_endpoints(0)->set_security_protocol(1);
   ASSERT_TRUE(world_.Run(request).ok());
@@ -167,7 +164,9 @@ TEST_F(KafkaRulesTest, OtherClustersWriteNothingOfLevelSix) {
   world_.AddTopic("orders", {{1, 2}});
   world_.Fence(1);
   for (const auto& [offset, record] : world_.log()) {
-    EXPECT_LT(MinMetadataLevel(record), kKafkaLevel) << record.ShortDebugString();
+    EXPECT_THAT(record.ShortDebugString(),
+                ::testing::Not(::testing::ContainsRegex(
+                    "security_protocol|directories|leader_epoch_raised|unchanged_fields")));
   }
 }
 

@@ -17,7 +17,10 @@ using ::testing::HasSubstr;
 
 class AclRangesTest : public ::testing::Test {
  protected:
-  AclRangesTest() { world_.voters() = {KafkaController(9001)}; }
+  AclRangesTest() {
+    world_.voters() = {KafkaController(9001)};
+    world_.Apply(BootstrapRecords(kMaxMetadataLevel));
+  }
 
   static v1::AclBinding FromHost(const std::string& host, const std::string& topic = "*",
                                  v1::AclPermission permission = v1::ACL_PERMISSION_ALLOW) {
@@ -29,9 +32,8 @@ class AclRangesTest : public ::testing::Test {
   v1::CreateAclsResponse::Result Create(const v1::AclBinding& binding) {
     return world_.Run(CreateAcls({binding})).value().results(0);
   }
-  v1::ItemStatus SetLevel(const std::string& feature, int32_t level, bool accepts_ranges = false) {
+  v1::ItemStatus SetLevel(const std::string& feature, int32_t level) {
     v1::UpdateFeaturesRequest request;
-    request.set_accept_acl_ranges(accepts_ranges);
     v1::UpdateFeaturesRequest::Item& item = *request.add_updates();
     item.set_name(feature);
     item.set_level(level);
@@ -74,7 +76,6 @@ TEST(AclHostTest, ARangeCoversTheAddressesOfItsPrefixAndVersion) {
 }
 
 TEST_F(AclRangesTest, ADenialOfARangeWinsAndCountsForLists) {
-  world_.Apply(BootstrapRecords(kAclRangesLevel));
   for (const auto& binding : {FromHost("10.0.0.0/8"), FromHost("192.168.0.0/16"),
                               FromHost("10.9.0.0/16", "t", v1::ACL_PERMISSION_DENY)}) {
     EXPECT_EQ(Create(binding).warning(), "");
@@ -89,7 +90,6 @@ TEST_F(AclRangesTest, ADenialOfARangeWinsAndCountsForLists) {
 }
 
 TEST_F(AclRangesTest, AHostThatMatchesNoClientIsRefusedOrGetsAWarning) {
-  world_.Apply(BootstrapRecords(kAclRangesLevel));
   for (const char* host : {"10.0.0.0/33", "::/129", "10.0.0.0/", "/8", "10.0.0/8", "10.0.0.0/-1",
                            "10.0.0.0/8/8", "10.0.0.0/008", "host/8", "::ffff:10.0.0.0/104"}) {
     EXPECT_THAT(Create(FromHost(host)).status(), ItemHasReason(ErrorReason::INVALID_REQUEST))
@@ -100,24 +100,16 @@ TEST_F(AclRangesTest, AHostThatMatchesNoClientIsRefusedOrGetsAWarning) {
   }
 }
 
-TEST_F(AclRangesTest, AStoredRangeTakesEffectOnlyWithAnUpgradeThatAcceptsIt) {
-  world_.Apply(BootstrapRecords(kAclRangesLevel - 1));
-  EXPECT_THAT(Create(FromHost("10.0.0.0/8")).status(),
-              ItemHasReason(ErrorReason::UNSUPPORTED_VERSION));
+TEST_F(AclRangesTest, AStoredRangeTakesEffectOnlyWithTheRaise) {
+  world_.Apply(BootstrapRecords(5));
   world_.Apply({MakeAclRecord(world_.context(), FromHost("10.0.0.0/8"))});  // by an older release
-  EXPECT_THAT(Create(FromHost("10.0.0.0/8")).warning(), HasSubstr("matches no client"));
-  EXPECT_THAT(SetLevel(kMetadataVersionFeature, kAclRangesLevel).message(),
-              HasSubstr("for 'User:alice' from 10.0.0.0/8"));
   EXPECT_FALSE(MayRead("10.0.0.1"));
-  EXPECT_THAT(SetLevel(kMetadataVersionFeature, kAclRangesLevel, true), ItemIsOk());
+  world_.Apply(BootstrapRecords(kMinMetadataLevel));
   EXPECT_TRUE(MayRead("10.0.0.1"));
-  EXPECT_THAT(SetLevel(kMetadataVersionFeature, kAclRangesLevel - 1).message(),
-              HasSubstr("CIDR ranges"));
   EXPECT_THAT(MessageOf(world_.Plan(EnableKafka("4.2")).status()), HasSubstr("10.0.0.0/8"));
 }
 
 TEST_F(AclRangesTest, AKafkaClusterNeedsKafkasLevelForRanges) {
-  world_.Apply(BootstrapRecords(kAclRangesLevel));
   ASSERT_TRUE(world_.Run(EnableKafka("4.2")).ok());
   ASSERT_THAT(SetLevel(kKafkaVersionFeature, kKafkaAclRangesLevel - 1), ItemIsOk());
   EXPECT_THAT(Create(FromHost("10.0.0.0/8")).status(),

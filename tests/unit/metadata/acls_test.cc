@@ -103,13 +103,7 @@ TEST_F(AclsTest, EntriesAreNamedWithTheirNamespace) {
   v1::AclBinding entries = Binding("orders/");
   entries.set_resource_type(v1::ACL_RESOURCE_TYPE_ENTRY);
   entries.set_pattern_type(v1::ACL_PATTERN_TYPE_PREFIXED);
-  v1::MetadataRecord record;
-  *record.mutable_access_control_entry()->mutable_binding() = entries;
-  EXPECT_EQ(MinMetadataLevel(record), kEntryAclsLevel);
-  ASSERT_THAT(Run(Binding()), ItemIsOk());
-  EXPECT_EQ(MetadataLevelInUse(world_.image()), kSettingsLevel);
   EXPECT_THAT(Run(entries), ItemIsOk());
-  EXPECT_EQ(MetadataLevelInUse(world_.image()), kEntryAclsLevel);
   for (const std::string name : {"orders", "*"}) {
     entries.set_resource_name(name);
     EXPECT_THAT(Run(entries), ItemHasReason(ErrorReason::INVALID_REQUEST)) << name;

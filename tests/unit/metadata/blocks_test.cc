@@ -22,10 +22,10 @@ using ::testing::IsEmpty;
 
 class BlocksTest : public ::testing::Test {
  protected:
-  void Start(int32_t level = kMaxMetadataLevel) {
+  void Start() {
     world_ = World();
     world_.voters() = {KafkaController(9001)};
-    world_.Apply(BootstrapRecords(level));
+    world_.Apply(BootstrapRecords(kMaxMetadataLevel));
     ASSERT_TRUE(world_
                     .Run(CreateAcls({AllowUser("alice", v1::ACL_OPERATION_ALL),
                                      AllowUser("bob", v1::ACL_OPERATION_ALL)}))
@@ -78,24 +78,21 @@ class BlocksTest : public ::testing::Test {
   World world_;
 };
 
-TEST_F(BlocksTest, UnblockUndoesOneBlockAtEveryLevelAndAtTheAclLimit) {
-  for (int32_t level = kSettingsLevel; level <= kMaxMetadataLevel; ++level) {
-    SCOPED_TRACE(level);
-    Start(level);
-    world_.limits().max_acls = AclCount();
-    ASSERT_TRUE(RunBlock("User:bob").ok());
-    const uint64_t with_bob = world_.image().StateHash();
-    EXPECT_THAT(RunBlock("User:alice").value().warnings(), IsEmpty());
-    EXPECT_FALSE(MayList(UserCaller("alice")));
-    EXPECT_EQ(world_.image().blocks().Find("User:alice") != nullptr, level >= kBlocksLevel);
-    EXPECT_THAT(world_.Plan(BlockRequest("User:alice")).value().records, IsEmpty());
-    EXPECT_THAT(Listed(), ElementsAre("User:alice", "User:bob"));
+TEST_F(BlocksTest, UnblockUndoesOneBlockAtTheAclLimit) {
+  Start();
+  world_.limits().max_acls = AclCount();
+  ASSERT_TRUE(RunBlock("User:bob").ok());
+  const uint64_t with_bob = world_.image().StateHash();
+  EXPECT_THAT(RunBlock("User:alice").value().warnings(), IsEmpty());
+  EXPECT_FALSE(MayList(UserCaller("alice")));
+  EXPECT_NE(world_.image().blocks().Find("User:alice"), nullptr);
+  EXPECT_THAT(world_.Plan(BlockRequest("User:alice")).value().records, IsEmpty());
+  EXPECT_THAT(Listed(), ElementsAre("User:alice", "User:bob"));
 
-    EXPECT_TRUE(world_.Run(UnblockRequest("User:alice")).value().was_blocked());
-    EXPECT_TRUE(MayList(UserCaller("alice")));
-    EXPECT_EQ(world_.image().StateHash(), with_bob);
-    EXPECT_FALSE(world_.Run(UnblockRequest("User:alice")).value().was_blocked());
-  }
+  EXPECT_TRUE(world_.Run(UnblockRequest("User:alice")).value().was_blocked());
+  EXPECT_TRUE(MayList(UserCaller("alice")));
+  EXPECT_EQ(world_.image().StateHash(), with_bob);
+  EXPECT_FALSE(world_.Run(UnblockRequest("User:alice")).value().was_blocked());
 }
 
 TEST_F(BlocksTest, RefusesPrincipalsThatItWouldNotStop) {
@@ -122,16 +119,13 @@ TEST_F(BlocksTest, WarnsIfItMayHaveNoEffect) {
 }
 
 TEST_F(BlocksTest, ARecordAlsoStopsASuperUserOfAnotherControllerAndAnEarlierSpelling) {
-  for (const int32_t level : {kBlocksLevel - 1, int32_t{kBlocksLevel}}) {
-    Start(level);
-    ASSERT_TRUE(RunBlock("User:bob").ok());
-    Caller caller{.principal = "User:alice", .address = "", .principal_alias = "User:bob"};
-    EXPECT_FALSE(MayList(std::make_shared<Caller>(caller)));
-    caller.is_super_user = true;
-    EXPECT_EQ(MayList(std::make_shared<Caller>(caller)), level < kBlocksLevel);
-    EXPECT_EQ(Authorizer(world_.image().acls(), caller).AllowsToBe(BrokerId(1)),
-              level < kBlocksLevel);
-  }
+  Start();
+  ASSERT_TRUE(RunBlock("User:bob").ok());
+  Caller caller{.principal = "User:alice", .address = "", .principal_alias = "User:bob"};
+  EXPECT_FALSE(MayList(std::make_shared<Caller>(caller)));
+  caller.is_super_user = true;
+  EXPECT_FALSE(MayList(std::make_shared<Caller>(caller)));
+  EXPECT_FALSE(Authorizer(world_.image().acls(), caller).AllowsToBe(BrokerId(1)));
 }
 
 TEST_F(BlocksTest, AWildcardSparesBrokersAndSuperUsers) {
@@ -156,14 +150,16 @@ TEST_F(BlocksTest, UnblockKeepsADenialThatIsOlderThanTheBlock) {
   EXPECT_EQ(world_.image().StateHash(), before);
 }
 
-TEST_F(BlocksTest, ABlockFromALowerLevelSurvivesTheUpgradeAndARecordPreventsTheDowngrade) {
-  Start(kEntryAclsLevel - 1);
-  ASSERT_TRUE(RunBlock("User:bob").ok());
-  world_.Apply(BootstrapRecords(kBlocksLevel));
+TEST_F(BlocksTest, ABlockOfAnEarlierReleaseHasOnlyAclsAndCanBeCompleted) {
+  Start();
+  for (const v1::AclBinding& binding : BlockBindings("User:bob")) {
+    if (binding.resource_type() != v1::ACL_RESOURCE_TYPE_ENTRY) {
+      world_.Apply({MakeAclRecord(world_.context(), binding)});
+    }
+  }
   EXPECT_FALSE(MayList(UserCaller("bob")));
-  EXPECT_LT(MetadataLevelInUse(world_.image()), kBlocksLevel);
   ASSERT_TRUE(RunBlock("User:bob").ok());
-  EXPECT_EQ(MetadataLevelInUse(world_.image()), kBlocksLevel);
+  EXPECT_NE(world_.image().blocks().Find("User:bob"), nullptr);
   ASSERT_TRUE(world_.Run(UnblockRequest("User:bob")).ok());
   EXPECT_EQ(AclCount(), 2U);
 }

@@ -228,9 +228,6 @@ TEST_F(CreateTopicsTest, RecordsAreTheTopicThenItsPartitionsThenItsConfigs) {
 
 TEST_F(CreateTopicsTest, ARequestMakesAsManyPartitionsAsItsLimitSays) {
   const v1::CreateTopicsRequest request = Create({{"a", 9'000, 1, {}}, {"b", 1'000, 1, {}}});
-  EXPECT_THAT(world_.Plan(request), HasReason(ErrorReason::POLICY_VIOLATION))
-      << "readers of the first level take no batch of more than 10,000 records";
-  world_.Apply(BootstrapRecords(kNewTopicsLevel));
   const auto plan = world_.Plan(request);
   ASSERT_TRUE(plan.ok()) << plan.status();
   EXPECT_EQ(plan->records.size(), 10'002u);

@@ -50,36 +50,15 @@ TEST_F(EntryLimitsTest, StatisticsCoverTheWritesSinceTheCreation) {
 }
 
 TEST_F(EntryLimitsTest, EntryFromAnEarlierLevelCountsAsCreatedByItsLastWrite) {
-  SetLevel(kStoreLevel - 1);
   PutAll({"k", "k"});
+  SetLevel(kStoreLevel - 1);  // an earlier release's downgrade, which drops the statistics
   const int64_t version = Fetch("k")->entry().version();
-  EXPECT_THAT(RequireWrites("k", 1), HasReason(ErrorReason::UNSUPPORTED_VERSION));
   SetLevel(kStoreLevel);
   EXPECT_TRUE(RequireWrites("k", 1).ok());
   const v1::EntryStats stats = world_.Run(PutOf("k"))->stats();
   EXPECT_EQ(stats.created_version(), version);
   EXPECT_EQ(stats.write_count(), 2);
   EXPECT_EQ(stats.created_ms(), 0);
-}
-
-TEST_F(EntryLimitsTest, DowngradeIsBlockedByNewDataButDropsStatistics) {
-  const auto level_in_use = [this] { return MetadataLevelInUse(world_.image()); };
-  ASSERT_TRUE(world_.Run(PutOf("k", std::string(kMaxSmallValueBytes + 1, 'v'))).ok());
-  EXPECT_EQ(level_in_use(), kStoreLevel);
-  ASSERT_TRUE(world_.Run(ExpiringPutOf("k", 1)).ok());
-  world_.Apply({AdvanceExpiryClock(world_.image().store())});
-  EXPECT_EQ(level_in_use(), kStoreLevel);
-  PutAll({"k"});
-  LimitCount(Limits::SCOPE_STORE, 5);
-  EXPECT_EQ(level_in_use(), kStoreLevel);
-  LimitCount(Limits::SCOPE_STORE, 0);
-  EXPECT_LT(level_in_use(), kStoreLevel);
-  SetLevel(kStoreLevel - 1);
-  ImageCursor records(world_.shared_image(), Audience::kControllers);
-  for (v1::MetadataRecord record; records.Next(record); record.Clear()) {
-    EXPECT_LT(MinMetadataLevel(record), kStoreLevel) << record.ShortDebugString();
-  }
-  EXPECT_EQ(Fetch("k")->entry().value(), "v");
 }
 
 TEST_F(EntryLimitsTest, LargestEntryFitsIntoASnapshotChunk) {

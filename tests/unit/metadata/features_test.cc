@@ -38,6 +38,8 @@ void Support(v1::RegisterBrokerRequest& request, const std::string& name, int32_
 
 class FeaturesTest : public testing::Test {
  protected:
+  FeaturesTest() { world_.Apply(BootstrapRecords(kMinMetadataLevel)); }
+
   v1::ItemStatus Run(const v1::UpdateFeaturesRequest& request) {
     const auto response = world_.Run(request);
     return response.ok() ? response->results(0).status() : v1::ItemStatus();
@@ -57,12 +59,14 @@ class FeaturesTest : public testing::Test {
   World world_;
 };
 
-TEST_F(FeaturesTest, ALogWithoutLevelsIsAtTheFirst) {
-  EXPECT_EQ(world_.image().features().metadata_level(), 1);
-  EXPECT_THAT(Run(Update(kMetadata, 1)), ItemIsOk());
-  EXPECT_TRUE(world_.Plan(Update(kMetadata, 1))->records.empty());
-  EXPECT_THAT(Run(Update(kMetadata, 2)), ItemIsOk());
-  EXPECT_EQ(world_.image().features().metadata_level(), 2);
+TEST_F(FeaturesTest, RefusesEveryLevelThatThisReleaseDoesNotWrite) {
+  for (int32_t level = 0; level < kMinMetadataLevel; ++level) {
+    for (const auto type : {kSafe, kUnsafe}) {
+      EXPECT_THAT(Run(Update(kMetadata, level, type)).message(),
+                  testing::HasSubstr("this controller supports 10 to"));
+    }
+  }
+  EXPECT_TRUE(world_.Plan(Update(kMetadata, kMinMetadataLevel))->records.empty());
 }
 
 TEST_F(FeaturesTest, UnknownFeaturesAndLevelsOutOfRangeAreInvalidUpdates) {
@@ -98,29 +102,19 @@ TEST_F(FeaturesTest, EveryRegisteredBrokerMustSupportALevel) {
 }
 
 TEST_F(FeaturesTest, EveryVoterMustSupportAMetadataLevelAndHaveSaidSo) {
-  world_.voters() = {{NodeId{1}, LevelRange{1, 2}}, {NodeId{2}, std::nullopt}};
-  EXPECT_THAT(Run(Update(kMetadata, 2)), ItemHasReason(ErrorReason::INVALID_UPDATE_VERSION));
-  world_.voters()[1].levels = LevelRange{1, 1};
-  EXPECT_THAT(Run(Update(kMetadata, 2)), ItemHasReason(ErrorReason::INVALID_UPDATE_VERSION));
-  world_.voters()[1].levels = LevelRange{1, 2};
-  EXPECT_THAT(Run(Update(kMetadata, 2)), ItemIsOk());
+  world_.voters() = {{NodeId{1}, LevelRange{1, 11}}, {NodeId{2}, std::nullopt}};
+  EXPECT_THAT(Run(Update(kMetadata, 11)), ItemHasReason(ErrorReason::INVALID_UPDATE_VERSION));
+  world_.voters()[1].levels = LevelRange{1, 10};
+  EXPECT_THAT(Run(Update(kMetadata, 11)), ItemHasReason(ErrorReason::INVALID_UPDATE_VERSION));
+  world_.voters()[1].levels = LevelRange{1, 11};
+  EXPECT_THAT(Run(Update(kMetadata, 11)), ItemIsOk());
 }
 
-TEST_F(FeaturesTest, ABrokerThatSaysItReadsOnlyTheFirstLevelKeepsTheLogThere) {
-  world_.Apply(BootstrapRecords(1));
-  v1::MetadataRecord record;
-  *record.mutable_register_broker() = [&] {
-    v1::RegisterBrokerRecord broker;
-    broker.set_incarnation_id(std::string(16, 'i'));
-    broker.set_broker_epoch(world_.next_offset().value());
-    v1::SupportedFeature& feature = *broker.add_features();
-    feature.set_name(kMetadata);
-    feature.set_min_level(1);
-    feature.set_max_level(1);
-    return broker;
-  }();
-  world_.Apply({record});
-  EXPECT_THAT(Run(Update(kMetadata, 2)), ItemHasReason(ErrorReason::INVALID_UPDATE_VERSION));
+TEST_F(FeaturesTest, ABrokerThatReadsOnlyTheCurrentLevelKeepsTheLogThere) {
+  v1::RegisterBrokerRequest request = world_.Registration(1);
+  Support(request, kMetadata, 1, 10);
+  ASSERT_TRUE(world_.Run(request).ok());
+  EXPECT_THAT(Run(Update(kMetadata, 11)), ItemHasReason(ErrorReason::INVALID_UPDATE_VERSION));
 }
 
 TEST_F(FeaturesTest, ABrokerThatDoesNotTellFollowsAnyMetadataLevel) {
@@ -146,35 +140,15 @@ TEST_F(FeaturesTest, DowngradesMustBeAskedFor) {
 }
 
 TEST_F(FeaturesTest, MetadataGoesDownOnlyWhereNothingIsLost) {
-  ASSERT_THAT(Run(Update(kMetadata, 2)), ItemIsOk());
-  EXPECT_THAT(Run(Update(kMetadata, 1, kUnsafe)),
+  ASSERT_THAT(Run(Update(kMetadata, 11)), ItemIsOk());
+  EXPECT_THAT(Run(Update(kMetadata, 10, kUnsafe)),
               ItemHasReason(ErrorReason::INVALID_UPDATE_VERSION));
-  v1::PutEntryRequest put;
-  put.set_namespace_("n");
-  put.set_key("k");
-  ASSERT_TRUE(world_.Run(put).ok());
-  EXPECT_THAT(Run(Update(kMetadata, 1, kSafe)), ItemHasReason(ErrorReason::INVALID_UPDATE_VERSION));
-  v1::DeleteEntryRequest remove;
-  remove.set_namespace_("n");
-  remove.set_key("k");
-  ASSERT_TRUE(world_.Run(remove).ok());
-  EXPECT_THAT(Run(Update(kMetadata, 1, kSafe)), ItemIsOk());
-  EXPECT_EQ(world_.image().features().metadata_level(), 1);
-}
-
-TEST_F(FeaturesTest, OtherFeaturesDependOnTheMetadataLevel) {
-  AddBroker(1, 3);
-  v1::MetadataRecord first;
-  first.mutable_feature_level()->set_name(kMetadata);
-  first.mutable_feature_level()->set_level(1);
-  world_.Apply({first});
-  EXPECT_THAT(Run(Update("group.version", 1)), ItemHasReason(ErrorReason::INVALID_UPDATE_VERSION));
-  v1::UpdateFeaturesRequest both = Update("group.version", 1);
-  Add(both, kMetadata, 2);
-  const auto result = world_.Plan(both);
-  ASSERT_EQ(result->records.size(), 2u);
-  EXPECT_EQ(result->records[0].feature_level().name(), kMetadata) << "first what the other needs";
-  EXPECT_TRUE(CheckLevelAllows(result->records, 1).ok());
+  EXPECT_THAT(Run(Update(kMetadata, 10, kSafe)), ItemIsOk());
+  ASSERT_THAT(Run(Update(kMetadata, kMaxMetadataLevel)), ItemIsOk());
+  v1::CreateTenantRequest tenant;
+  tenant.set_name("app");
+  ASSERT_TRUE(world_.Run(tenant).ok());
+  EXPECT_THAT(Run(Update(kMetadata, 10, kSafe)).message(), testing::HasSubstr("tenants"));
 }
 
 TEST_F(FeaturesTest, AnUpdateIsAllOrNothing) {
@@ -260,14 +234,11 @@ TEST_F(FeaturesTest, WhatABrokerSaysItSupportsMustBeSound) {
   EXPECT_THAT(world_.Run(many), HasReason(ErrorReason::INVALID_REQUEST));
 }
 
-TEST_F(FeaturesTest, TheFirstLevelHasNoRoomForABrokersFeatures) {
+TEST_F(FeaturesTest, ABrokersFeaturesAreStoredByName) {
   v1::RegisterBrokerRequest request = world_.Registration(1);
   Support(request, "b", 1, 3);
   Support(request, "a", 1, 3);
   ASSERT_TRUE(world_.Run(request).ok());
-  EXPECT_TRUE(world_.image().brokers().Find(BrokerId{1})->features.empty());
-  ASSERT_THAT(Run(Update(kMetadata, 2)), ItemIsOk());
-  ASSERT_TRUE(world_.Run(request).ok());  // the same incarnation says it again
   const Broker& broker = *world_.image().brokers().Find(BrokerId{1});
   ASSERT_EQ(broker.features.size(), 2u);
   EXPECT_EQ(broker.features[0].name(), "a") << "by name, whatever the order of the request";
@@ -278,22 +249,13 @@ TEST_F(FeaturesTest, TheFirstLevelHasNoRoomForABrokersFeatures) {
 // --- the level of each record ---
 
 TEST(MetadataLevelTest, RecordsAreRefusedBelowTheirLevel) {
-  v1::MetadataRecord config;
-  config.mutable_config()->set_name("retention.ms");
-  EXPECT_THAT(CheckLevelAllows({config}, 1), HasReason(ErrorReason::UNSUPPORTED_VERSION));
-  EXPECT_TRUE(CheckLevelAllows({config}, 2).ok());
-  v1::MetadataRecord entry;
-  entry.mutable_entry()->set_key("k");
-  EXPECT_TRUE(CheckLevelAllows({entry}, 1).ok());
-  entry.mutable_entry()->set_namespace_("n");
-  EXPECT_THAT(CheckLevelAllows({entry}, 1), HasReason(ErrorReason::UNSUPPORTED_VERSION));
-  entry.mutable_entry()->clear_namespace_();
-  entry.mutable_entry()->mutable_owner();
-  EXPECT_THAT(CheckLevelAllows({entry}, 1), HasReason(ErrorReason::UNSUPPORTED_VERSION));
-  EXPECT_TRUE(CheckLevelAllows(BootstrapRecords(2), 1).ok());
-  std::vector<v1::MetadataRecord> records = BootstrapRecords(2);
-  records.push_back(config);
-  EXPECT_TRUE(CheckLevelAllows(records, 1).ok()) << "what comes before raises it";
+  v1::MetadataRecord tenant;
+  tenant.mutable_tenant()->set_name("app");
+  EXPECT_THAT(CheckLevelAllows({tenant}, 10), HasReason(ErrorReason::UNSUPPORTED_VERSION));
+  EXPECT_TRUE(CheckLevelAllows({tenant}, 11).ok());
+  std::vector<v1::MetadataRecord> records = BootstrapRecords(11);
+  records.push_back(tenant);
+  EXPECT_TRUE(CheckLevelAllows(records, 10).ok()) << "an earlier record raises the level";
 }
 
 TEST(MetadataLevelTest, NoRecordNeedsMoreThanThisReleaseHas) {
@@ -307,7 +269,7 @@ TEST(MetadataLevelTest, NoRecordNeedsMoreThanThisReleaseHas) {
     EXPECT_LE(level, kMaxMetadataLevel);
     beyond_first += level > kMinMetadataLevel ? 1 : 0;
   }
-  EXPECT_GE(beyond_first, 10);
+  EXPECT_GE(beyond_first, 8);
 }
 
 TEST(FeaturesDeltaDeathTest, RefusesRecordsThatCannotApply) {

@@ -247,7 +247,6 @@ TEST_F(PoliciesTest, RefusesInvalidAndContradictoryPolicies) {
   world.limits().max_policies = 2;
   EXPECT_EQ(Set("protect: true", "third"), "LIMIT_EXCEEDED");
   EXPECT_EQ(Set("protect: true"), kOk);
-  EXPECT_EQ(MetadataLevelInUse(world.image()), kPoliciesLevel);
 }
 
 }  // namespace

@@ -338,7 +338,7 @@ class RandomCommands {
       request.set_namespace_(name_space);
       request.set_max_entry_count(20 * static_cast<int64_t>(random_.Below(3)));
       Do(request);
-    } else if (world_.image().features().metadata_level() >= kStoreLevel) {
+    } else {
       world_.Apply({AdvanceExpiryClock(world_.image().store())});
       world_.Apply(RemoveDueEntries(world_.image(), 500));
     }
@@ -425,8 +425,7 @@ class RandomCommands {
     set.mutable_policy()->set_warn(true);
     v1::DeletePolicyRequest remove;
     remove.set_name("p");
-    EXPECT_TRUE(world_.image().features().metadata_level() < kPoliciesLevel ||
-                world_.Run(remove).ok() || world_.Run(set).ok());
+    EXPECT_TRUE(world_.Run(remove).ok() || world_.Run(set).ok());
   }
 
   void ChangeTenant() {
@@ -441,8 +440,7 @@ class RandomCommands {
     request.mutable_change()->set_action(world_.image().balance().state().paused()
                                              ? v1::BalanceChange::ACTION_RESUME
                                              : v1::BalanceChange::ACTION_PAUSE);
-    EXPECT_TRUE(world_.image().features().metadata_level() < kBalanceLevel ||
-                world_.Run(request).ok());
+    EXPECT_TRUE(world_.Run(request).ok());
   }
 
   void ChangeAcls() {

@@ -100,21 +100,6 @@ TEST_F(ReassignmentsTest, FewerReplicasWaitForEveryoneThatStays) {
   EXPECT_EQ(Reassigning(), 0);
 }
 
-// KAFKA-15665: else the failure of 4 would leave the partition without a leader.
-TEST_F(ReassignmentsTest, BelowLevel7AsManyReplicasWaitForEveryoneThatStaysToo) {
-  world_.Apply(BootstrapRecords(kElectionRulesLevel - 1));
-  world_.ReportIsr("t", 0, {1});
-  ASSERT_THAT(StatusOf(Move({4, 2, 3})), ItemIsOk());
-  world_.ReportIsr("t", 0, {1, 4});
-  EXPECT_EQ(Reassigning(), 1) << "2 and 3 stay and are not in sync";
-  world_.Fence(4);
-  EXPECT_EQ(Now().leader, BrokerId{1});
-  world_.Unfence(4);
-  world_.ReportIsr("t", 0, {1, 2, 3, 4});
-  EXPECT_EQ(Reassigning(), 0);
-  EXPECT_THAT(Ids(Now().replicas), ElementsAre(4, 2, 3));
-}
-
 TEST_F(ReassignmentsTest, WhatNeedsNoCopyIsDoneAtOnce) {
   EXPECT_THAT(StatusOf(Move({2, 1})), ItemIsOk());
   EXPECT_THAT(Ids(Now().replicas), ElementsAre(2, 1));
@@ -169,30 +154,6 @@ TEST_F(ReassignmentsTest, CancellingGoesBackToBeforeAllTargets) {
   EXPECT_THAT(StatusOf(Cancel()), ItemIsOk());
   EXPECT_THAT(Ids(Now().replicas), ElementsAre(1, 2, 3));
   EXPECT_EQ(Reassigning(), 0);
-}
-
-// Readers of the levels before would stop at a replica that comes and goes (metadata rule S6).
-TEST_F(ReassignmentsTest, BelowItsLevelWhoWasAddedCountsAsIfItHadAlwaysBeenThere) {
-  world_.Apply(BootstrapRecords(kMovesLevel - 1));
-  ASSERT_THAT(StatusOf(Move({1, 2, 4})), ItemIsOk());
-  const auto plan = world_.Plan(Move({1, 2, 5}));
-  EXPECT_TRUE(CheckLevelAllows(plan->records, kMovesLevel - 1).ok());
-  world_.Apply(plan->records);
-  EXPECT_THAT(Ids(Now().replicas), ElementsAre(1, 2, 5, 3, 4));
-  EXPECT_THAT(Ids(Now().adding), ElementsAre(5));
-  EXPECT_THAT(Ids(Now().removing), ElementsAre(3, 4));
-}
-
-TEST_F(ReassignmentsTest, TheLevelStaysWhileSuchAMoveIsUnderWay) {
-  ASSERT_THAT(StatusOf(Move({1, 2, 4})), ItemIsOk());
-  EXPECT_LT(MetadataLevelInUse(world_.image()), kMovesLevel);
-  const auto plan = world_.Plan(Move({1, 2, 5}));
-  EXPECT_THAT(CheckLevelAllows(plan->records, kMovesLevel - 1),
-              HasReason(ErrorReason::UNSUPPORTED_VERSION));
-  world_.Apply(plan->records);
-  EXPECT_EQ(MetadataLevelInUse(world_.image()), kMovesLevel);
-  ASSERT_THAT(StatusOf(Cancel()), ItemIsOk());
-  EXPECT_LT(MetadataLevelInUse(world_.image()), kMovesLevel);
 }
 
 TEST_F(ReassignmentsTest, CancellingGoesBackToTheOldReplicas) {

@@ -164,10 +164,7 @@ void CheckSettings(const MetadataImage& image) {
   int32_t level = kMinMetadataLevel;
   ImageCursor cursor(std::make_shared<const MetadataImage>(image), Audience::kControllers);
   for (v1::MetadataRecord record; cursor.Next(record); record.Clear()) {
-    if (record.has_entry()) {
-      ClearStats(*record.mutable_entry());  // a downgrade drops them, and the expiry clock
-    }
-    level = std::max(level, record.has_expiry_clock() ? level : MinMetadataLevel(record));
+    level = std::max(level, MinMetadataLevel(record));
   }
   ASSERT_EQ(MetadataLevelInUse(image), level);
 }

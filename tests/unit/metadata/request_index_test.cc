@@ -56,7 +56,7 @@ TEST_F(RequestIndexTest, FindsExactlyTheRequestsOfTheImageThroughEvictionsAndReb
     const std::string& writer = principals[random_.Below(principals.size())];
     if (OffsetOf(added, writer) == 0) {
       const Offset aged_below = random_.OneIn(1, 40) ? next_ - 60 : Offset(0);
-      Complete(added, writer, {.aged_below = aged_below, .has_owners = true});
+      Complete(added, writer, {.aged_below = aged_below});
     }
     if (step % 100 == 0) {
       index_ = RequestIndex(image_, /*seed=*/step);

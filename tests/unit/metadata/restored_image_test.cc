@@ -5,6 +5,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "server/metadata/brokers/broker_fencing.h"
 #include "server/metadata/configs/config_keys.h"
 #include "tests/unit/metadata/random_commands.h"
 
@@ -121,15 +122,13 @@ TEST_F(RestoredImageTest, BrokersAreHeldBackByAConfig) {
   EXPECT_FALSE(may(3)) << "somebody wanted that of this one";
 }
 
-TEST(RestoredImagesTest, OfAnOldLevelCannotHoldBrokersBack) {
+TEST(RestoredImagesTest, OfTheFirstLevelHoldsBrokersBack) {
   World world;
   world.AddBrokers({1});
   ASSERT_EQ(world.image().features().metadata_level(), kFirstLevel);
-  EXPECT_THAT(RestoredImage(world.shared_image(), RestoredBrokers::kHeldBack),
-              HasReason(ErrorReason::UNSUPPORTED_VERSION));
-  const auto restored = RestoredImage(world.shared_image(), RestoredBrokers::kMayServe);
+  const auto restored = RestoredImage(world.shared_image(), RestoredBrokers::kHeldBack);
   ASSERT_TRUE(restored.ok()) << restored.status();
-  EXPECT_EQ(MetadataLevelInUse(**restored), kFirstLevel) << "older releases read it, too";
+  EXPECT_TRUE(AreBrokersHeldBack((*restored)->configs()));
 }
 
 // Each controller builds the restored image independently, so the result must be deterministic.

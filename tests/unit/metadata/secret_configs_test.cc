@@ -87,14 +87,6 @@ TEST_F(SecretConfigsTest, RefusalsDoNotTellItEither) {
   }
 }
 
-TEST_F(SecretConfigsTest, ItNeedsItsLevel) {
-  const auto plan = world_.Plan(Alter(v1::CONFIG_OPERATION_SET, "ssl.key", kPassword));
-  EXPECT_THAT(CheckLevelAllows(plan->records, kSecretsLevel - 1),
-              HasReason(ErrorReason::UNSUPPORTED_VERSION));
-  world_.Apply(plan->records);
-  EXPECT_EQ(MetadataLevelInUse(world_.image()), kSecretsLevel);
-}
-
 TEST(SecretConfigsDeathTest, AMessageAboutARecordThatCannotApplyDoesNotTellIt) {
   World world;
   v1::MetadataRecord config;

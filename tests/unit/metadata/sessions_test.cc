@@ -91,14 +91,12 @@ TEST_F(SessionsTest, AnEntryGoesWithTheSessionThatWroteItLast) {
   EXPECT_THAT(Put(first, "kept"), HasReason(ErrorReason::SESSION_EXPIRED));
 }
 
-TEST_F(SessionsTest, WhatHasEndedLeavesStateHashAndLevelAsTheyWere) {
+TEST_F(SessionsTest, WhatHasEndedLeavesTheStateHashAsItWas) {
   const uint64_t before = world_.image().StateHash();
   const std::string session = Open();
   ASSERT_TRUE(Put(session, "k").ok());
-  EXPECT_EQ(MetadataLevelInUse(world_.image()), kSessionsLevel);
   Close(session);
   EXPECT_EQ(world_.image().StateHash(), before);
-  EXPECT_EQ(MetadataLevelInUse(world_.image()), kFirstLevel);
 }
 
 TEST_F(SessionsTest, RefusesWhatIsMalformed) {

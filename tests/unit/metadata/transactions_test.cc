@@ -283,22 +283,5 @@ TEST_F(TransactionsTest, BrokersMayBeDrainedAndUnregisteredInOne) {
   EXPECT_EQ(Ids(world_.partition("u", 0).replicas), std::vector<int32_t>{3}) << "1 is drained";
 }
 
-TEST_F(TransactionsTest, ALevelIsInForceFromItsOwnOperationOn) {
-  World world;
-  v1::CommitRequest request;
-  auto& scram = *request.add_operations()->mutable_alter_client_quotas()->add_entities();
-  scram.add_entity()->set_type(v1::QUOTA_ENTITY_TYPE_USER);
-  scram.add_operations()->set_key("producer_byte_rate");
-  scram.mutable_operations(0)->set_value(1);
-  EXPECT_THAT(world.Plan(request), HasReason(ErrorReason::UNSUPPORTED_VERSION));
-  v1::CommitRequest upgraded;
-  auto& update = *upgraded.add_operations()->mutable_update_features()->add_updates();
-  update.set_name(kMetadataVersionFeature);
-  update.set_level(kMaxMetadataLevel);
-  update.set_upgrade_type(v1::FEATURE_UPGRADE_TYPE_UPGRADE);
-  *upgraded.add_operations() = request.operations(0);
-  EXPECT_TRUE(world.Run(upgraded).ok());
-}
-
 }  // namespace
 }  // namespace kvorum

@@ -306,6 +306,7 @@ TEST_F(QuorumTest, RaisesTheMetadataLevelOnlyWhenEveryVoterHasSaidThatItKnowsIt)
 }
 
 TEST_F(QuorumTest, DoesNotRaiseTheMetadataLevelBeyondAVoterOfAnOlderRelease) {
+  cluster.base_config.controller.bootstrap_metadata_level = kMinMetadataLevel;
   Begin();
   cluster.RunFor(seconds(1));
   raft::FetchRequest fetch;
@@ -315,7 +316,7 @@ TEST_F(QuorumTest, DoesNotRaiseTheMetadataLevelBeyondAVoterOfAnOlderRelease) {
                   .receiver = TestVoter(leader).key,
                   .client_endpoint = "",
                   .min_metadata_level = 1,
-                  .max_metadata_level = 1};
+                  .max_metadata_level = 10};
   LeaderNode().HandleRaftRequest(cluster.now, fetch, [](const raft::RaftResponse&) {});
   // Nothing in between: the real one would say what it knows with its next request.
   EXPECT_EQ(RaiseMetadataLevel().reason(), "INVALID_UPDATE_VERSION");
@@ -424,6 +425,7 @@ TEST_F(QuorumTest, BelievesOnlyVotersOfItsClusterAboutTheirEndpoints) {
   const auto send = [&](const raft::RequestHeader& header) {
     raft::FetchRequest fetch;
     fetch.header = header;
+    fetch.current_leader_epoch = cluster.at(follower).leader.epoch;
     cluster.at(follower).node().HandleRaftRequest(cluster.now, fetch,
                                                   [](const raft::RaftResponse&) {});
     cluster.at(follower).node().EndTurn(cluster.now);
