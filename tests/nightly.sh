@@ -14,7 +14,7 @@
 #   kafka-suite      Kafka's own integration tests [the results of Kafka's admin requests]
 #   etcd             100,000 calls beside etcd, its robustness checkers, and Kubernetes, Patroni, CoreDNS and Traefik [server/etcd or tenants]
 #   pulsar           Pulsar's tests of metadata stores, and a broker and bookie through failovers [the provider or the Java library]
-#   upgrade          rolling upgrades from every level since 6, with Kafka brokers or old clients [records, or calls between controllers]
+#   upgrade          rolling upgrades from levels 10 and 11, with Kafka brokers or old clients [records, or calls between controllers]
 #   unsigned-char    the unit tests with -funsigned-char, as on arm64 [a parser or an encoding]
 #   arm64            the storage tests and a mixed quorum, cross-compiled and emulated [storage formats or hashes]
 #   mutants          checks that the tests notice known bugs [the simulator's checks or faults]
@@ -119,20 +119,14 @@ upgrade_under_old_clients() {
     "build/$2/client/java/build.sh"
     tests/partitions/service_upgrade_run.py "$3" "build/$2"
     [[ $1 != 6ca4fa0 ]] || tests/partitions/tenant_upgrade_run.py "$3" "build/$2"
+    [[ $1 != f7fd6d8 ]] || tests/released/old_level_run.py "$3" "build/$2/build/release/bin"
 }
 
 run_upgrades() {
     build release
-    # Level 8 stays optimized, because the part `kubernetes` makes an image of the same build.
-    build_earlier_release 117bb96 level-6 "${unoptimized[@]}"
-    tests/kafka/upgrade_run.py build/release/bin build/level-6/build/release/bin
-    build_earlier_release edc1e13 level-7 "${unoptimized[@]}"
-    tests/kafka/life_cycle_run.py build/release/bin --old build/level-7/build/release/bin
-    build_earlier_release 26a62a8 level-8
-    tests/partitions/service_upgrade_run.py build/release/bin build/level-8
-    tests/kafka/life_cycle_run.py build/release/bin --old build/level-8/build/release/bin
-    upgrade_under_old_clients e0677a9 level-9 build/release/bin
     upgrade_under_old_clients 6ca4fa0 level-10 build/release/bin
+    upgrade_under_old_clients f7fd6d8 level-11 build/release/bin
+    tests/kafka/life_cycle_run.py build/release/bin --old build/level-11/build/release/bin
 }
 
 run_new_seeds() {
@@ -154,7 +148,7 @@ run_part() {
         release-pulsar) deploy/conda.sh tests/tools/run_ctest.py --test-dir build/conda "${ctest_options[@]}" --tests-regex '^pulsar_' ;;
         release-etcd) run_etcd build/conda/bin ;;
         release-chart) run_on_kubernetes subchart ;;
-        release-upgrade) upgrade_under_old_clients 6ca4fa0 level-10 build/conda/bin ;;
+        release-upgrade) upgrade_under_old_clients f7fd6d8 level-11 build/conda/bin ;;
         release-seeds) run_new_seeds ;;
         optimized) tests/run.sh --all --no-tests=error ;;
         asan | tsan) tests/sanitizers.sh "$1" ;;

@@ -113,15 +113,12 @@ def main() -> None:
 
     def upgrade(quorum: KafkaStart, _: Cluster) -> None:
         roll(quorum, Path(arguments.target))
-        levels = {one["name"]: one["finalized_level"] for one in quorum.ctl("feature", "list")["features"]}
-        assert ("metadata.version=8" in quorum.try_ctl("status").stdout) == (levels["metadata.version"] < 8)
 
     def roll_back(quorum: KafkaStart, _: Cluster) -> None:
         roll(quorum, arguments.old)
 
     def raise_level(quorum: KafkaStart, _: Cluster) -> None:
-        quorum.ctl("feature", "upgrade", "metadata.version=8")
-        assert "metadata.version=8" not in quorum.try_ctl("status").stdout
+        quorum.ctl("feature", "upgrade", "metadata.version=12")
     steps = ((switch, upgrade, replace_disk, roll_back, upgrade, raise_level, hand_back) if arguments.old else
              (switch, replace_disk, upgrade_features, grow_and_shrink, hand_back, switch, remove_broker,
               lose_and_recover, hand_back))

@@ -5,7 +5,6 @@ import http.client
 import itertools
 import json
 import threading
-import time
 import zlib
 from concurrent.futures import ThreadPoolExecutor
 from typing import Iterator
@@ -40,7 +39,6 @@ class ExampleService:
         self.quorum = quorum
         self.nodes: dict[int, Process] = {}
         self.addresses: dict[int, str] = collections.defaultdict(quorum.free_address)
-        self.longest_wait_s = 0.0
 
     def create_topic(self, *flags: str) -> None:
         self.quorum.ctl("topic", "create", "shards", "--exclusive", f"-p{SHARDS}", *flags)
@@ -66,22 +64,18 @@ class ExampleService:
     def ask_owner(self, method: str, key: str) -> bytes:
         def ask_all() -> bytes | None:
             return next(filter(None, (request(each, method, key) for each in list(self.addresses.values()))), None)
-        start = time.monotonic()
-        answer = wait_for(ask_all, f"an owner of {key}", interval=0.01)
-        self.longest_wait_s = max(self.longest_wait_s, time.monotonic() - start)
-        return answer
+        return wait_for(ask_all, f"an owner of {key}", interval=0.01)
 
     @contextlib.contextmanager
-    def traffic(self, method: str = "POST") -> Iterator[None]:
-        """Sends requests during the block. For POST, it checks that no acknowledged visit is lost."""
+    def traffic(self) -> Iterator[None]:
+        """Sends requests during the block. It checks that no acknowledged visit is lost."""
         is_over, visits = threading.Event(), collections.Counter[str]()
 
         def send() -> None:
             for key in itertools.takewhile(lambda _: not is_over.wait(0.005), itertools.cycle(KEYS)):
-                answer = self.ask_owner(method, key)
-                if method == "POST":
-                    visits[key] += 1
-                    assert json.loads(answer)["visits"] == visits[key], (key, answer, visits[key])
+                answer = self.ask_owner("POST", key)
+                visits[key] += 1
+                assert json.loads(answer)["visits"] == visits[key], (key, answer, visits[key])
 
         with ThreadPoolExecutor() as pool:
             sender = pool.submit(send)

@@ -9,12 +9,6 @@ PROGRAMS = Path(__file__).resolve().parent / "old_clients"
 Command = list[str | Path]
 
 
-def read_level(quorum: Quorum) -> int:
-    """Returns the metadata level of a quorum that has no other feature."""
-    [feature] = quorum.ctl("feature", "list")["features"]
-    return int(feature["finalized_level"])
-
-
 class SharedMember(Member):
     """A node that several threads may ask."""
 
@@ -52,7 +46,6 @@ class OldRelease(OldPython):
 
     def __init__(self, quorum: Quorum, checkout: Path) -> None:
         super().__init__(quorum, checkout)
-        self.level = read_level(quorum)
         built, drivers = quorum.folder / "old-programs", checkout / "tests/partitions"
         classpath = (checkout / "build/java/classpath").read_text(encoding="utf-8").strip()
         run("javac", "-cp", classpath, "-d", built, drivers / "NodeDriver.java", PROGRAMS / "Reader.java")

@@ -13,7 +13,6 @@ from old_release import OldPython, OldRelease, SharedMember
 SHARDS = 12
 LEASE_S = 20  # also the timeout of a driver's writes, and the time to live of its lock
 TRAITS = "ephemeral concurrent prepares"
-STANDBY_LEVEL = 10  # libraries that were released with a lower metadata level cannot be standbys
 
 
 def write_until(is_over: threading.Event, node: Member, old: OldPython) -> int:
@@ -73,11 +72,11 @@ def await_owners(fleet: Fleet, nodes: Sequence[Member]) -> None:
     wait_for(is_served, fleet, interval=0.2)
 
 
-def mix_with_new_nodes(fleet: Fleet, old: OldRelease) -> Member:
+def mix_with_new_nodes(fleet: Fleet) -> Member:
     """Adds two current nodes, and turns on standbys and levelling by load. Returns the one that had all load."""
     def has_standbys() -> bool:
         owners = [each["owner"] for each in fleet.quorum.ctl("topic", "get", "shards")["partitions"]]
-        return all(each.get("is_standby_prepared") and each["standby_name"] in capable for each in owners)
+        return all(each.get("is_standby_prepared") for each in owners)
 
     def has_shed_load() -> bool:
         for shard in (shards := busy.owned(count=SHARDS)):
@@ -85,13 +84,12 @@ def mix_with_new_nodes(fleet: Fleet, old: OldRelease) -> Member:
         return len(hot.keys() & shards.keys()) == 1
 
     busy, idle = (fleet.add(language, LEASE_S, relayed=False, traits=TRAITS) for language in ("python", "cpp"))
-    capable = {f"node-{node.id}" for node in (fleet.members if old.level >= STANDBY_LEVEL else (busy, idle))}
     fleet.await_shares(*fleet.members, count=SHARDS)
     hot = busy.owned(count=SHARDS)
     fleet.quorum.ctl("config", "set", "--topic=shards", "standby=true", "levelling.by.load=true",
                      "levelling.moves.per.hour=3600")  # by default, the first move would wait for five minutes
     wait_for(has_standbys, fleet, interval=1)
-    say("each shard has a standby on a node that supports it")
+    say("each shard has a standby")
     wait_for(has_shed_load, fleet, timeout=240, interval=0.5)
     say("a shard has moved because of its load")
     return busy
@@ -115,7 +113,7 @@ def upgrade_under_old_clients(quorum: Quorum, old: OldRelease, upgrade: Callable
         Readers(quorum, old, broker_id=52).check([])
         check_reads_of_kvorumctl(old)
         say("all libraries have received the largest values")
-        busy = mix_with_new_nodes(fleet, old)
+        busy = mix_with_new_nodes(fleet)
         await_owners(fleet, fleet.members)
     for node in nodes:
         assert not node.has_replica or (not node.ask("errors") and node.replica_id in fleet.active_brokers()), fleet
