@@ -103,7 +103,9 @@ struct CommandContext {
   const Caller* caller = nullptr;        // null if the caller is not authenticated
   CommandAccount* account = nullptr;
   const SizeReports* sizes = nullptr;  // null if no sizes are known
-  bool checks_entry_limits = true;     // false if a transaction checks its net growth instead
+  // If set, it takes the first excess over a limit of entries, and the write proceeds. A
+  // transaction uses this, because only its net growth counts.
+  absl::Status* entry_excess = nullptr;
   // Returns the records that assign an exclusive topic. If it is null, a drain moves none of them.
   std::vector<v1::MetadataRecord> (*assign_owners)(const Topic&, const ActiveBrokers&) = nullptr;
 };

@@ -344,8 +344,7 @@ controller::Command DomainClient::DrawFeatures() {
     const int32_t current = features.metadata_level();
     add(kMetadataVersionFeature, current,
         random_.OneIn(1, 3) ? current - 1
-                            : static_cast<int32_t>(
-                                  random_.Between(current, kMaxMetadataLevel)));
+                            : static_cast<int32_t>(random_.Between(current, kMaxMetadataLevel)));
   }
   if (which > 1 && world_.options.kafka) {
     const KafkaFeature& feature = kKafkaFeatures[random_.Below(kKafkaFeatures.size())];

@@ -57,15 +57,20 @@ absl::Status CheckUsage(const std::string_view* name_space, const EntryUsage* us
                   is_over_count ? limits.count : limits.bytes));
 }
 
-absl::Status CheckNamespaceCount(const EntriesImage& entries, std::string_view name_space,
-                                 size_t limit) {
-  if (entries.usage.size() < limit || entries.usage.Contains(name_space)) {
+absl::Status CheckNamespaceCount(size_t before, size_t after, size_t limit) {
+  if (after <= std::max(before, limit)) {
     return absl::OkStatus();
   }
   return MakeError(
       ErrorReason::LIMIT_EXCEEDED,
-      fmt::format("the number of namespaces would be {}; the limit is {}, delete some first",
-                  entries.usage.size() + 1, limit));
+      fmt::format("the number of namespaces would be {}; the limit is {}, delete some first", after,
+                  limit));
+}
+
+absl::Status CheckNewNamespace(const EntriesImage& entries, std::string_view name_space,
+                               size_t limit) {
+  const size_t count = entries.usage.size();
+  return CheckNamespaceCount(count, entries.usage.Contains(name_space) ? count : count + 1, limit);
 }
 
 bool FitsLockReserve(const CommandContext& context, std::string_view name_space,
@@ -73,7 +78,7 @@ bool FitsLockReserve(const CommandContext& context, std::string_view name_space,
   const EntriesImage& entries = context.image.entries();
   const MetadataLimits& limits = context.limits;
   // A namespace that holds only locks disappears between two holders, so it needs a reserve too.
-  return CheckNamespaceCount(entries, name_space, 2 * limits.max_entry_namespaces).ok() &&
+  return CheckNewNamespace(entries, name_space, 2 * limits.max_entry_namespaces).ok() &&
          CheckUsage(&name_space, entries.lock_usage.Find(name_space), growth,
                     {limits.reserved_locks_per_namespace, limits.reserved_lock_bytes_per_namespace})
              .ok();
@@ -125,24 +130,27 @@ EntryUsage NamespaceLimits(const StoreImage& store, std::string_view name_space,
 
 absl::Status CheckEntryLimits(const CommandContext& context, std::string_view name_space,
                               const EntryUsage& growth, bool is_lock) {
-  if (!context.checks_entry_limits) {
-    return absl::OkStatus();
-  }
   const EntriesImage& entries = context.image.entries();
   const StoreImage& store = context.image.store();
-  absl::Status status =
-      CheckNamespaceCount(entries, name_space, context.limits.max_entry_namespaces);
+  absl::Status status = CheckNewNamespace(entries, name_space, context.limits.max_entry_namespaces);
   status.Update(CheckUsage(&name_space, entries.usage.Find(name_space), growth,
                            NamespaceLimits(store, name_space, context.limits)));
   status.Update(CheckUsage(nullptr, &entries.total, growth, StoreLimits(store, context.limits)));
-  return !status.ok() && is_lock && FitsLockReserve(context, name_space, growth) ? absl::OkStatus()
-                                                                                 : status;
+  if (status.ok() || (is_lock && FitsLockReserve(context, name_space, growth))) {
+    return absl::OkStatus();
+  }
+  if (context.entry_excess == nullptr) {
+    return status;
+  }
+  context.entry_excess->Update(status);
+  return absl::OkStatus();
 }
 
 bool IsNetGrowthAllowed(const CommandContext& context, const EntriesImage& after) {
   const auto fits = [](const EntryUsage* before, const EntryUsage& used, const EntryUsage& limits) {
-    return used.count <= std::max(limits.count, before == nullptr ? 0 : before->count) &&
-           used.bytes <= std::max(limits.bytes, before == nullptr ? 0 : before->bytes);
+    const EntryUsage old = before == nullptr ? EntryUsage() : *before;
+    return CheckUsage(nullptr, before, {used.count - old.count, used.bytes - old.bytes}, limits)
+        .ok();
   };
   const EntriesImage& before = context.image.entries();
   const StoreImage& store = context.image.store();
@@ -153,7 +161,9 @@ bool IsNetGrowthAllowed(const CommandContext& context, const EntriesImage& after
     }
   }
   return fits(&before.total, after.total, StoreLimits(store, context.limits)) &&
-         after.usage.size() <= std::max(context.limits.max_entry_namespaces, before.usage.size());
+         CheckNamespaceCount(before.usage.size(), after.usage.size(),
+                             context.limits.max_entry_namespaces)
+             .ok();
 }
 
 absl::StatusOr<CommandResult<v1::AlterEntryLimitsResponse>> Execute(

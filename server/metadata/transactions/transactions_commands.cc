@@ -100,17 +100,15 @@ class TransactionPlan {
   // Plans `operation` on what those before it left.
   absl::Status Add(const v1::Operation& operation) {
     CatchUp();
+    if (excess_.ok()) {
+      excess_index_ = plan_.response.results_size();
+    }
     v1::OperationResult& result = *plan_.response.add_results();
     return VisitOperation(
         operation, result, [this](const auto& request, auto& answer) -> absl::Status {
           KVORUM_RETURN_IF_ERROR(ValidateOperation(request));
-          CommandContext context = MakeContext();
-          auto executed = Execute(context, request);
-          if (!executed.ok() && NoteExcess(executed.status())) {
-            context.checks_entry_limits = false;
-            executed = Execute(context, request);
-          }
-          KVORUM_ASSIGN_OR_RETURN(auto step, std::move(executed));
+          const CommandContext context = MakeContext();
+          KVORUM_ASSIGN_OR_RETURN(auto step, Execute(context, request));
           KVORUM_RETURN_IF_ERROR(FirstFault(step.response));
           KVORUM_RETURN_IF_ERROR(
               CheckLevelAllows(step.records, context.image.features().metadata_level()));
@@ -154,17 +152,7 @@ class TransactionPlan {
                           context_.caller,
                           context_.account,
                           /*sizes=*/nullptr,
-                          /*checks_entry_limits=*/excess_.ok()};
-  }
-
-  // Returns true if `error` is the first that a limit has caused.
-  bool NoteExcess(const absl::Status& error) {
-    if (!excess_.ok() || GetErrorReason(error) != ErrorReason::LIMIT_EXCEEDED) {
-      return false;
-    }
-    excess_ = error;
-    excess_index_ = plan_.response.results_size() - 1;
-    return true;
+                          &excess_};
   }
 
   Offset next_offset() const {

@@ -103,8 +103,8 @@ TEST_F(MetadataLevelTest, OnlyAVoterThatReportsALowerMaximumPreventsTheRaise) {
 }
 
 TEST_F(MetadataLevelTest, ARaiseThatChangesTheMeaningOfAclsListsThemAndWaits) {
-  CommitOld(5, {AclRecord(v1::ACL_OPERATION_READ, "10.0.0.0/8"),
-                AclRecord(v1::ACL_OPERATION_ALL, "*")});
+  CommitOld(
+      5, {AclRecord(v1::ACL_OPERATION_READ, "10.0.0.0/8"), AclRecord(v1::ACL_OPERATION_ALL, "*")});
   const auto names_range = HasSubstr("ALLOW READ on 'orders' for 'User:alice' from 10.0.0.0/8");
   const auto names_all = HasSubstr("ALLOW ALL on 'orders' for 'User:alice'");
   EXPECT_THAT(TryToActivate(), AllOf(names_range, names_all, HasSubstr("accept-upgrade-changes")));

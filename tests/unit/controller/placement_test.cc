@@ -15,9 +15,7 @@ using std::chrono::seconds;
 // Metadata rules X14 to X16. tests/sim/placement measures levelling by load at scale.
 class PlacementRulesTest : public ServicesTest {
  protected:
-  PlacementRulesTest() {
-    config.limits.max_ephemeral_nodes = 100;
-  }
+  PlacementRulesTest() { config.limits.max_ephemeral_nodes = 100; }
 
   void Set(const char* name, const std::string& value) {
     ASSERT_EQ(SetConfig(v1::CONFIG_RESOURCE_TYPE_TOPIC, "shards", name, value), 0);

@@ -3,10 +3,10 @@
 
 #include <string>
 
+#include "server/metadata/features/features_commands.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/metadata_level.h"
 #include "tests/support/access.h"
-#include "server/metadata/features/features_commands.h"
 #include "tests/unit/controller/controller_fixture.h"
 
 namespace kvorum::controller {

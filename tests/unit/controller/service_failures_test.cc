@@ -10,9 +10,7 @@ namespace {
 // Metadata rules X9 to X13. tests/sim/failures measures their effect on a whole service.
 class ServiceFailuresTest : public ServicesTest {
  protected:
-  ServiceFailuresTest() {
-    config.limits.max_ephemeral_nodes = 100;
-  }
+  ServiceFailuresTest() { config.limits.max_ephemeral_nodes = 100; }
 
   v1::RegisterBrokerRequest Named(const std::string& name) {
     v1::RegisterBrokerRequest pod = Pod();

@@ -13,8 +13,7 @@ namespace kvorum {
 // A Kafka cluster with a minimum ISR of 2, brokers 1 to 4 with one disk each, and one partition.
 class PartitionWorld : public World {
  public:
-  PartitionWorld(bool has_elr, const std::vector<int32_t>& replicas,
-                 uint64_t seed = 1)
+  PartitionWorld(bool has_elr, const std::vector<int32_t>& replicas, uint64_t seed = 1)
       : World(seed) {
     Apply(BootstrapRecords(kMaxMetadataLevel));
     voters() = {KafkaController(9001)};
