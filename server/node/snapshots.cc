@@ -263,7 +263,7 @@ void Snapshots::Start(Now now, const std::shared_ptr<const MetadataImage>& image
   }
   is_making_ = true;
   making_estimate_ = EstimateBytes(*image);
-  written_bytes_ = 0;
+  written_bytes_ = {};
   last_made_ = now.now;
   SnapshotManifest manifest = ports_.core.MakeManifest(end, chain_hash);
   manifest.last_append_time_ms = image->provenance().append_time_ms;
@@ -274,10 +274,10 @@ void Snapshots::Start(Now now, const std::shared_ptr<const MetadataImage>& image
       std::make_shared<ImageChunker>(image, Audience::kControllers, config_.chunk_bytes);
   ports_.storage.WriteSnapshot(
       std::move(manifest),
-      [this, chunker] {
+      [chunker, written = written_bytes_] {
         std::optional<std::string> chunk = chunker->Next();
         if (chunk.has_value()) {
-          ports_.host.Post([this, bytes = std::ssize(*chunk)](Now) { written_bytes_ += bytes; });
+          written.Add(std::ssize(*chunk));
         }
         return chunk;
       },

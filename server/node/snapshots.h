@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "server/base/shared_counter.h"
 #include "server/base/time.h"
 #include "server/metadata/metadata_delta.h"
 #include "server/metadata/metadata_image.h"
@@ -90,7 +91,7 @@ class Snapshots {
   int64_t ExpectedBytes(const MetadataImage& image) const;
   bool is_making() const { return is_making_; }
   // Returns the bytes that the running snapshot has written, or 0 if none is running.
-  int64_t written_bytes() const { return is_making_ ? written_bytes_ : 0; }
+  int64_t written_bytes() const { return is_making_ ? written_bytes_.value() : 0; }
   // The node stops: who waits for one is told so.
   void FailWaiting(const absl::Status& status);
   TimePoint NextDeadline() const;
@@ -122,7 +123,7 @@ class Snapshots {
   std::shared_ptr<Loading> loading_;
   bool is_making_ = false;
   bool is_held_up_ = false;  // due, but the own disk is behind what is applied: its writes decide
-  int64_t written_bytes_ = 0;    // by the running snapshot
+  SharedCounter written_bytes_;  // by the running snapshot
   int64_t making_estimate_ = 0;  // EstimateBytes of the running snapshot's image
   int64_t uncounted_bytes_ = 0;  // the part of the newest snapshot that EstimateBytes missed
   std::vector<Done> waiting_;

@@ -21,12 +21,6 @@ constexpr Duration kMaxCommitLag = milliseconds(150);
 // Batches of an idle cluster beyond its NoOps: fences, in-sync replicas.
 constexpr int64_t kIdleBatches = 50;
 
-// Each chunk of a snapshot can cost a turn, and some seeds write hundreds of tiny chunks several
-// times a second. Those turns do bounded work, so they are not counted.
-int64_t CountIdleTurns(const SimProcess& process) {
-  return static_cast<int64_t>(process.turns()) - process.storage().chunks_encoded();
-}
-
 }  // namespace
 
 void Liveness::RunQuietly(Duration length) {
@@ -102,7 +96,7 @@ void Liveness::CheckStaysQuiet() {
   for (int elections = 0;; ++elections) {
     const std::optional<Epoch> epoch = LeaderEpoch();
     for (const NodeId id : core_) {
-      turns[id] = CountIdleTurns(*world_.RunningOn(id));
+      turns[id] = static_cast<int64_t>(world_.RunningOn(id)->turns());
     }
     batches = world_.ghost.batches().size();
     bookmarks = CountBookmarks();
@@ -118,7 +112,7 @@ void Liveness::CheckStaysQuiet() {
                "liveness: L9: {} batches are committed while nothing happens", grown);
   for (const NodeId id : core_) {
     const int64_t per_second =
-        (CountIdleTurns(*world_.RunningOn(id)) - turns[id]) / (length / seconds(1));
+        (static_cast<int64_t>(world_.RunningOn(id)->turns()) - turns[id]) / (length / seconds(1));
     KVORUM_CHECK(per_second <= kMaxQuietTurnsPerSecond,
                  "invariant 40 Bounded: node {} takes {} turns per second while nothing happens",
                  id, per_second);

@@ -76,13 +76,7 @@ void SimStorage::WriteSnapshot(SnapshotManifest manifest, ChunkSource next_chunk
   if (const SimProcess* process = world_.FindProcess(owner_)) {
     world_.checks->OnSnapshotBegun(*process, manifest);
   }
-  memory_.WriteSnapshot(
-      std::move(manifest),
-      [this, next_chunk = std::move(next_chunk)] {
-        ++chunks_encoded_;
-        return next_chunk();
-      },
-      std::move(done));
+  memory_.WriteSnapshot(std::move(manifest), std::move(next_chunk), std::move(done));
 }
 
 void SimStorage::WriteSnapshotChunk(const SnapshotId& id, int64_t index, std::string chunk,

@@ -37,8 +37,6 @@ class SimStorage : public Storage {
 
   // Chunks are being read: by who loads a snapshot, or for who copies one.
   int chunk_reads() const { return chunk_reads_; }
-  // Returns how often this storage has asked its node for a chunk of a new snapshot.
-  int64_t chunks_encoded() const { return chunks_encoded_; }
   // Somebody has filled the machine's disk, or made room on it.
   void OnSpaceChanged();
   // The machine's reads no longer stall.
@@ -71,7 +69,6 @@ class SimStorage : public Storage {
   std::map<MemoryStorage::Queue, bool> is_busy_;
   std::deque<int64_t> write_bytes_;  // of each write that the disk has not started
   int chunk_reads_ = 0;
-  int64_t chunks_encoded_ = 0;
   bool fail_next_read_ = false;
   bool fails_writes_ = false;
   bool has_had_fault_ = false;
