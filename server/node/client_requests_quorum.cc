@@ -19,7 +19,8 @@ absl::Status ClientRequests::CheckKafkaVoter(NodeId node) const {
         "a broker has the id {}, and Kafka does not let a controller share it; use another node id",
         node));
   }
-  if (!ports_.peers.EndpointOf(node).empty() && !ports_.peers.KafkaEndpointOf(node).has_value() &&
+  if (const PeerEndpoints& known = ports_.peers.EndpointsOf(node);
+      !known.client.empty() && !known.kafka.has_value() &&
       ports_.core.voters().Find(node) == nullptr) {
     return InvalidRequest(fmt::format(
         "node {} has no Kafka listener; restart it with --kafka-listener HOST:PORT", node));

@@ -42,7 +42,7 @@ v1::ReplicaStatus MakeStatus(const raft::ReplicaDescription& replica, TimePoint 
 
 void AddWhatPeersSaid(const KnownPeers& peers, TimePoint now, v1::ReplicaStatus& replica) {
   const NodeId id(replica.node_id());
-  replica.set_client_endpoint(peers.EndpointOf(id));
+  replica.set_client_endpoint(peers.EndpointsOf(id).client);
   const ReplicaKey key{id, *Uuid::Parse(replica.directory_id())};
   replica.set_loading(peers.IsLoading(key));
   if (const auto profile = peers.ProfileOf(key)) {
@@ -218,7 +218,7 @@ v1::DescribeClusterResponse DescribeCluster(const raft::RaftDescription& raft,
     node.set_node_id(key.node_id.value());
     node.set_directory_id(key.directory_id.ToString());
     node.set_leader(raft.heard_leader_id == key.node_id);
-    node.set_client_endpoint(peers.EndpointOf(key.node_id));
+    node.set_client_endpoint(peers.EndpointsOf(key.node_id).client);
     return node;
   };
   for (const auto& [id, voter] : raft.voters.voters()) {

@@ -12,18 +12,14 @@ constexpr size_t kMaxKnownDisks = 1024;
 KnownPeers::KnownPeers(const ReplicaKey& self, const std::string& client_endpoint,
                        std::optional<raft::PeerAddress> kafka_endpoint)
     : self_(self) {
-  if (kafka_endpoint.has_value()) {
-    kafka_endpoints_[self.node_id] = {.address = *std::move(kafka_endpoint)};
-  }
-  endpoints_[self.node_id] = client_endpoint;
+  endpoints_[self.node_id] = {client_endpoint, std::move(kafka_endpoint)};
   levels_[self.node_id] = LevelRange();
 }
 
-void KnownPeers::LearnEndpoint(NodeId peer, const std::optional<ReplicaKey>& key, Epoch epoch,
-                               const std::string& endpoint,
-                               const std::optional<raft::PeerAddress>& kafka_endpoint,
-                               const raft::VoterSet& voters) {
-  if (peer < NodeId(0) || endpoint.empty() || endpoint.size() > kMaxEndpointBytes) {
+void KnownPeers::LearnEndpoints(NodeId peer, const std::optional<ReplicaKey>& key,
+                                PeerEndpoints endpoints, const raft::VoterSet& voters) {
+  if (peer < NodeId(0) || peer == self_.node_id || endpoints.client.empty() ||
+      endpoints.client.size() > kMaxEndpointBytes) {
     return;
   }
   const raft::Voter* voter = voters.Find(peer);
@@ -33,17 +29,7 @@ void KnownPeers::LearnEndpoint(NodeId peer, const std::optional<ReplicaKey>& key
   if (voter == nullptr && endpoints_.size() >= kMaxKnownEndpoints && !endpoints_.contains(peer)) {
     return;
   }
-  if (std::string& known = endpoints_[peer]; known != endpoint) {
-    known = endpoint;
-  }
-  if (peer == self_.node_id) {
-    return;
-  }
-  if (kafka_endpoint.has_value()) {
-    kafka_endpoints_[peer] = {.address = *kafka_endpoint, .reported_in = epoch};
-  } else {
-    kafka_endpoints_.erase(peer);
-  }
+  endpoints_[peer] = std::move(endpoints);
 }
 
 void KnownPeers::NoteProfile(const ReplicaKey& replica, const std::optional<KafkaProfile>& profile,
@@ -91,17 +77,11 @@ void KnownPeers::NoteLoading(const ReplicaKey& replica, bool is_loading) {
   loading_.insert(replica);
 }
 
-std::string KnownPeers::EndpointOf(NodeId node) const {
+const PeerEndpoints& KnownPeers::EndpointsOf(NodeId node, Epoch since) const {
   const auto it = endpoints_.find(node);
-  return it == endpoints_.end() ? "" : it->second;
-}
-
-std::optional<raft::PeerAddress> KnownPeers::KafkaEndpointOf(NodeId node, Epoch since) const {
-  const auto it = kafka_endpoints_.find(node);
-  if (it == kafka_endpoints_.end() || (node != self_.node_id && it->second.reported_in < since)) {
-    return std::nullopt;
-  }
-  return it->second.address;
+  const bool is_known =
+      it != endpoints_.end() && (node == self_.node_id || it->second.reported_in >= since);
+  return is_known ? it->second : unknown_;
 }
 
 std::vector<VoterLevels> KnownPeers::LevelsOf(const raft::VoterSet& voters) const {
@@ -113,7 +93,7 @@ std::vector<VoterLevels> KnownPeers::LevelsOf(const raft::VoterSet& voters) cons
       levels.back().levels = LevelRange();  // another process can send requests with this id
     }
     levels.back().profile = ProfileOf(voter.key);
-    if (const std::optional<raft::PeerAddress> address = KafkaEndpointOf(id)) {
+    if (const std::optional<raft::PeerAddress>& address = EndpointsOf(id).kafka) {
       v1::KafkaVoter& kafka = levels.back().kafka.emplace();
       kafka.set_node_id(id.value());
       kafka.set_directory_id(voter.key.directory_id.ToBytes());

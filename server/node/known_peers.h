@@ -15,6 +15,13 @@
 
 namespace kvorum {
 
+// The listeners that a controller has reported.
+struct PeerEndpoints {
+  std::string client;  // host:port; empty if it is unknown
+  std::optional<raft::PeerAddress> kafka = std::nullopt;
+  Epoch reported_in{};
+};
+
 // A replica's disk state that was learned without a Fetch. It applies until a Fetch arrives.
 struct NotedDisk {
   raft::DiskState disk = raft::DiskState::kUnknown;
@@ -43,7 +50,7 @@ class KnownPeers {
   template <typename Header>
   void Learn(NodeId peer, const std::optional<ReplicaKey>& key, Epoch epoch, const Header& header,
              const raft::VoterSet& voters) {
-    LearnEndpoint(peer, key, epoch, header.client_endpoint, header.kafka_endpoint, voters);
+    LearnEndpoints(peer, key, {header.client_endpoint, header.kafka_endpoint, epoch}, voters);
     if (voters.Find(peer) != nullptr && header.max_metadata_level > 0) {
       levels_[peer] = {header.min_metadata_level, header.max_metadata_level};
     }
@@ -62,29 +69,21 @@ class KnownPeers {
   const AddressFailures& address_failures() const { return address_failures_; }
 
   const ReplicaKey& self() const { return self_; }
-  // Returns the client endpoint (host:port) of `node`, or an empty string if it is unknown.
-  std::string EndpointOf(NodeId node) const;
-  // Returns the Kafka listener of `node`, or nullopt if it has reported none in epoch `since` or
-  // later.
-  std::optional<raft::PeerAddress> KafkaEndpointOf(NodeId node, Epoch since = Epoch(0)) const;
+  // Returns the listeners of `node`, which are empty unless it has reported them in epoch `since`
+  // or later. A hint at a leader must pass its epoch, because it may have moved before its
+  // election.
+  const PeerEndpoints& EndpointsOf(NodeId node, Epoch since = Epoch(0)) const;
   const std::map<ReplicaKey, NotedDisk>& disks() const { return disks_; }
   std::vector<VoterLevels> LevelsOf(const raft::VoterSet& voters) const;
 
  private:
-  struct KafkaListener {
-    raft::PeerAddress address;
-    Epoch reported_in{};
-  };
-
-  void LearnEndpoint(NodeId peer, const std::optional<ReplicaKey>& key, Epoch epoch,
-                     const std::string& endpoint,
-                     const std::optional<raft::PeerAddress>& kafka_endpoint,
-                     const raft::VoterSet& voters);
+  void LearnEndpoints(NodeId peer, const std::optional<ReplicaKey>& key, PeerEndpoints endpoints,
+                      const raft::VoterSet& voters);
 
   const ReplicaKey self_;
-  std::map<NodeId, std::string> endpoints_;  // of all voters and a limited number of observers
-  std::map<NodeId, KafkaListener> kafka_endpoints_;  // of nodes in endpoints_
-  std::map<NodeId, LevelRange> levels_;              // of voters
+  const PeerEndpoints unknown_{};
+  std::map<NodeId, PeerEndpoints> endpoints_;  // of all voters and a limited number of observers
+  std::map<NodeId, LevelRange> levels_;        // of voters
   std::map<ReplicaKey, NotedDisk> disks_;
   std::map<ReplicaKey, KafkaProfile> profiles_;
   std::set<ReplicaKey> loading_;

@@ -411,11 +411,11 @@ void Node::PublishLeader() {
   view.epoch = core_.epoch();
   view.high_watermark = core_.high_watermark().value_or(Offset(0));
   if (view.leader_id.has_value()) {
-    view.leader_endpoint = peers_.EndpointOf(*view.leader_id);
-    // A Kafka broker keeps this address for the whole epoch, so an older report is not enough.
-    if (auto kafka = peers_.KafkaEndpointOf(*view.leader_id, view.epoch)) {
-      view.leader_kafka_host = std::move(kafka->host);
-      view.leader_kafka_port = kafka->port;
+    const PeerEndpoints& leader = peers_.EndpointsOf(*view.leader_id, view.epoch);
+    view.leader_endpoint = leader.client;
+    if (leader.kafka.has_value()) {
+      view.leader_kafka_host = leader.kafka->host;
+      view.leader_kafka_port = leader.kafka->port;
     }
   }
   if (view != published_leader_) {

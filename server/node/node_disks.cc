@@ -82,7 +82,7 @@ void Node::MaybeLetOthersLead(Now now) {
         !disk_space_.HasRoom(config_.raft.self, replica.key) ||
         replica.log_end_offset != core_.log_end_offset() ||
         (disk_space_.level() < DiskLevel::kShort &&
-         !peers_.KafkaEndpointOf(replica.key.node_id).has_value())) {
+         !peers_.EndpointsOf(replica.key.node_id).kafka.has_value())) {
       continue;
     }
     if (successor == nullptr || replica.last_fetch > successor->last_fetch) {

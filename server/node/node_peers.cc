@@ -21,11 +21,12 @@ void Node::HandleRaftRequest(Now now, raft::RaftRequest request,
   if (header.cluster_id == config_.raft.cluster_id && is_for_us && core_.IsOfKnownProcess(header)) {
     // Only a leader's voter set is sure to be current. Elsewhere, an unknown sender may share the
     // node id of the next leader, and clients would be sent to it.
-    if (core_.is_leader() || core_.voters().Contains(header.sender)) {
+    const bool is_voter = core_.voters().Contains(header.sender);
+    if (core_.is_leader() || is_voter) {
       peers_.Learn(header.sender.node_id, header.sender, EpochOf(request), header, core_.voters());
     }
     if (const auto* fetch = std::get_if<raft::FetchRequest>(&request)) {
-      if (core_.voters().Contains(header.sender)) {
+      if (is_voter) {
         disk_space_.NoteVoter(header.sender, fetch->disk != raft::DiskState::kNoRoom);
       }
       peers_.NoteLoading(header.sender, fetch->is_loading);

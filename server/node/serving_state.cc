@@ -98,7 +98,7 @@ absl::Status ServingState::NotLeader() const {
         ErrorReason::LEADER_NOT_AVAILABLE,
         fmt::format("no active controller is known in epoch {}; try again shortly", core.epoch()));
   }
-  const std::string where = facts_.peers.EndpointOf(*leader);
+  const std::string& where = facts_.peers.EndpointsOf(*leader, core.epoch()).client;
   absl::Status status = MakeError(
       ErrorReason::NOT_CONTROLLER,
       fmt::format("the active controller is node {} {} (epoch {})", *leader,
