@@ -24,7 +24,7 @@
 #include "server/node/promotions.h"
 #include "server/node/quorum_changes.h"
 #include "server/node/reads.h"
-#include "server/node/renewals.h"
+#include "server/node/session_renewals.h"
 #include "server/node/serving_state.h"
 #include "server/node/snapshots.h"
 #include "server/raft/raft_core.h"

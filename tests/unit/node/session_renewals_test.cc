@@ -1,5 +1,5 @@
 // Renewals that reach a follower (metadata rule K2).
-#include "server/node/renewals.h"
+#include "server/node/session_renewals.h"
 
 #include <gtest/gtest.h>
 

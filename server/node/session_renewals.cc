@@ -1,4 +1,4 @@
-#include "server/node/renewals.h"
+#include "server/node/session_renewals.h"
 
 #include <memory>
 #include <optional>
