@@ -64,6 +64,7 @@ class ActiveController {
   // leadership transfer or a full disk. REQUIRES: is_active().
   void NoteRefusedReport(Now now, const BrokerReport& report, const RequestContext& context);
   bool is_active() const { return plan_.is_started(); }
+  bool IsActiveIn(Epoch current) const { return is_active() && epoch() == current; }
   uint64_t generation() const { return generation_; }
   Epoch epoch() const { return plan_.epoch(); }  // of the current or last activation
 

@@ -24,8 +24,8 @@
 #include "server/node/promotions.h"
 #include "server/node/quorum_changes.h"
 #include "server/node/reads.h"
-#include "server/node/session_renewals.h"
 #include "server/node/serving_state.h"
+#include "server/node/session_renewals.h"
 #include "server/node/snapshots.h"
 #include "server/raft/raft_core.h"
 
@@ -73,7 +73,7 @@ class ClientRequests {
         default_timeout_(default_timeout),
         renewals_({ports_.core, ports_.serving_state, ports_.controller, ports_.read_offsets}) {}
 
-  Renewals& renewals() { return renewals_; }
+  SessionRenewals& renewals() { return renewals_; }
   void OnApplied() { downloads_.Reauthorize(ports_.access, *ports_.applier.image()); }
 
   void HandleCommand(Now now, controller::Command command, const RequestContext& context,
@@ -190,7 +190,7 @@ class ClientRequests {
 
   const Ports ports_;
   const Duration default_timeout_;
-  Renewals renewals_;
+  SessionRenewals renewals_;
   OpenDownloads downloads_;
 };
 

@@ -11,6 +11,7 @@
 #include "server/metadata/record_parser.h"
 #include "server/metadata/record_visit.h"
 #include "server/metadata/tenants/keyspace.h"
+#include "server/metadata/tenants/tenant_outcome.h"
 #include "server/node/ports.h"
 
 namespace kvorum {
@@ -22,9 +23,9 @@ bool CommitApplier::Replay(const RecordBatch& batch, RecordParser& parser, Metad
     delta.Replay(record, offset);
     ++offset;
     is_of_tenant = is_of_tenant || TraitsOf(record.record_case()).is_of_tenant;
-    if (is_of_tenant && record.write_reason().has_outcome() &&
-        record.write_reason().outcome().process() == process_) {
-      outcomes_.push_back(record.write_reason().outcome());
+    if (const v1::TenantOutcome* outcome = FindTenantOutcome(record);
+        is_of_tenant && outcome != nullptr && outcome->process() == process_) {
+      outcomes_.push_back(*outcome);
     }
   });
   if (GetErrorReason(status) == ErrorReason::UNSUPPORTED_VERSION) {

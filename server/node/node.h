@@ -38,6 +38,7 @@
 #include "server/node/recent_batches.h"
 #include "server/node/serving_state.h"
 #include "server/node/snapshots.h"
+#include "server/node/tenant_lease_queries.h"
 #include "server/node/write_forwarder.h"
 #include "server/publish/committed_log.h"
 #include "server/raft/raft_core.h"
@@ -112,6 +113,7 @@ class Node {
   // --- from brokers, clients and operators ---
   ClientRequests& requests() { return requests_; }
   WriteForwarder& forwarder() { return forwarder_; }
+  TenantLeaseQueries& tenant_leases() { return tenant_leases_; }
   KnownPeers& peers() { return peers_; }
   const KnownPeers& peers() const { return peers_; }
   Promotions& promotions() { return promotions_; }
@@ -203,6 +205,7 @@ class Node {
   Promotions promotions_{config_.promotion, config_.raft};
   ClientRequests requests_;
   WriteForwarder forwarder_;
+  TenantLeaseQueries tenant_leases_{{core_, serving_state_, controller_, read_offsets_}};
   DelayedFetchResponses held_answers_;
   LogMeter log_meter_{[this](Duration took) { ports_.observer.OnCommitted(took); }};
 

@@ -64,7 +64,11 @@ void Node::HandleSendFailure(Now now, NodeId to, raft::CorrelationId id,
 
 void Node::HandleReadBarrier(Now now, const v1::ReadBarrierRequest& request,
                              Done<v1::ReadBarrierResponse> done) {
-  requests_.renewals().AnswerBarrier(now, request, std::move(done));
+  if (request.leases().empty()) {
+    requests_.renewals().AnswerBarrier(now, request, std::move(done));
+  } else {
+    tenant_leases_.AnswerBarrier(now, request, done);
+  }
   NoteWaitingFollower(now, request.header());
 }
 

@@ -6,13 +6,12 @@
 
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
-#include "server/controller/tenants/tenant_duty.h"
 #include "server/metadata/item_status.h"
 
 namespace kvorum {
 
-void Renewals::Renew(Now now, const v1::RenewSessionRequest& request, const RequestContext& context,
-                     Done done) {
+void SessionRenewals::Renew(Now now, const v1::RenewSessionRequest& request,
+                            const RequestContext& context, Done done) {
   if (!ports_.core.is_leader() && Forward(request, context, done)) {
     return;
   }
@@ -30,65 +29,17 @@ void Renewals::Renew(Now now, const v1::RenewSessionRequest& request, const Requ
 }
 
 // A renewal appends nothing, so a controller that accepts no writes answers it too.
-void Renewals::RenewConfirmed(Now now, const v1::RenewSessionRequest& request,
-                              const RequestContext& context, Done done) {
-  if (!IsActive()) {
+void SessionRenewals::RenewConfirmed(Now now, const v1::RenewSessionRequest& request,
+                                     const RequestContext& context, Done done) {
+  if (!ports_.controller.IsActiveIn(ports_.core.epoch())) {
     done(ports_.serving_state.NotLeader());
   } else {
     ports_.controller.HandleRenewSession(now, request, context, std::move(done));
   }
 }
 
-bool Renewals::IsActive() const {
-  return ports_.controller.is_active() && ports_.controller.epoch() == ports_.core.epoch();
-}
-
-void Renewals::AskLeader(Now now, v1::ReadBarrierRequest request, const BarrierDone& done) {
-  if (request.leases().empty()) {
-    ports_.read_offsets.Find(now, [done](Now, const absl::StatusOr<Offset>& offset) {
-      v1::ReadBarrierResponse response;
-      response.set_read_offset(offset.value_or(Offset(0)).value());
-      done(offset.ok() ? absl::StatusOr<v1::ReadBarrierResponse>(response) : offset.status());
-    });
-    return;
-  }
-  if (!ports_.core.is_leader()) {
-    if (!ports_.read_offsets.SendBarrier(std::move(request),
-                                         [done](Now, const auto& response) { done(response); })) {
-      done(ports_.serving_state.NotLeader());
-    }
-    return;
-  }
-  KVORUM_MUTANT(TenantRenewalUnconfirmed, return AnswerLeases(now, request, {}, done));
-  ports_.read_offsets.ConfirmLeadership(
-      now, [this, request = std::move(request), done](Now confirmed, const auto& committed_end) {
-        if (!committed_end.ok()) {
-          done(committed_end.status());
-          return;
-        }
-        v1::ReadBarrierResponse response;
-        response.set_read_offset(committed_end->value());
-        AnswerLeases(confirmed, request, std::move(response), done);
-      });
-}
-
-void Renewals::AnswerLeases(Now now, const v1::ReadBarrierRequest& request,
-                            v1::ReadBarrierResponse response, const BarrierDone& done) {
-  if (IsActive() && response.header().error() == v1::RAFT_ERROR_NONE) {
-    ports_.controller.tenants().HandleLeases(now, request, std::move(response), done);
-  } else {
-    done(MakeError(ErrorReason::NOT_CONTROLLER, "this controller cannot renew leases now"));
-  }
-}
-
-void Renewals::AnswerBarrier(Now now, const v1::ReadBarrierRequest& request, BarrierDone done) {
-  if (request.leases_size() > 0) {
-    ports_.read_offsets.AnswerBarrier(
-        now, request, [this, request, done](Now confirmed, v1::ReadBarrierResponse response) {
-          AnswerLeases(confirmed, request, std::move(response), done);
-        });
-    return;
-  }
+void SessionRenewals::AnswerBarrier(Now now, const v1::ReadBarrierRequest& request,
+                                    BarrierDone done) {
   // The barrier checks the sender's cluster and confirms the leadership.
   ports_.read_offsets.AnswerBarrier(
       now, request,
@@ -115,8 +66,8 @@ void Renewals::AnswerBarrier(Now now, const v1::ReadBarrierRequest& request, Bar
       });
 }
 
-bool Renewals::Forward(const v1::RenewSessionRequest& request, const RequestContext& context,
-                       const Done& done) {
+bool SessionRenewals::Forward(const v1::RenewSessionRequest& request, const RequestContext& context,
+                              const Done& done) {
   constexpr size_t kSessionIdBytes = 36;
   if (!ports_.serving_state.CheckServes().ok() || !ports_.core.heard_leader_id().has_value() ||
       forwarded_.size() >= kMaxForwarded || request.session_id().size() != kSessionIdBytes) {
@@ -139,8 +90,8 @@ bool Renewals::Forward(const v1::RenewSessionRequest& request, const RequestCont
   return true;
 }
 
-void Renewals::OnLeaderAnswer(uint64_t id,
-                              const absl::StatusOr<v1::ReadBarrierResponse>& response) {
+void SessionRenewals::OnLeaderAnswer(uint64_t id,
+                                     const absl::StatusOr<v1::ReadBarrierResponse>& response) {
   auto waiting = forwarded_.extract(id);
   if (waiting.empty() || ports_.serving_state.has_failed()) {
     return;
@@ -158,7 +109,7 @@ void Renewals::OnLeaderAnswer(uint64_t id,
   }
 }
 
-void Renewals::Stop() {
+void SessionRenewals::Stop() {
   for (const auto& [id, done] : std::exchange(forwarded_, {})) {
     done(ServingState::ShuttingDown());
   }

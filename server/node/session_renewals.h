@@ -19,7 +19,7 @@ namespace kvorum {
 // Renews sessions. Only a leader whose leadership is confirmed renews (metadata rule
 // K2). A follower forwards a session's renewal, so that a client keeps its session while it is cut
 // off from the leader alone. Owned by ClientRequests; loop thread only.
-class Renewals {
+class SessionRenewals {
  public:
   using Done = std::function<void(absl::StatusOr<v1::RenewSessionResponse>)>;
   using BarrierDone = std::function<void(absl::StatusOr<v1::ReadBarrierResponse>)>;
@@ -33,16 +33,13 @@ class Renewals {
     controller::ActiveController& controller;
     ReadOffsets& read_offsets;
   };
-  explicit Renewals(Ports ports) : ports_(ports) {}
+  explicit SessionRenewals(Ports ports) : ports_(ports) {}
 
   // Handles a client's request.
   void Renew(Now now, const v1::RenewSessionRequest& request, const RequestContext& context,
              Done done);
   // Answers a follower's read barrier, and renews the session that it may carry.
   void AnswerBarrier(Now now, const v1::ReadBarrierRequest& request, BarrierDone done);
-  // Gets the read offset, and the leader's answers to the tenants' lease queries in `request`.
-  // Works on any node.
-  void AskLeader(Now now, v1::ReadBarrierRequest request, const BarrierDone& done);
   // Fails the renewals that wait for the leader.
   void Stop();
 
@@ -50,9 +47,6 @@ class Renewals {
   // REQUIRES: the leadership was confirmed after the request arrived.
   void RenewConfirmed(Now now, const v1::RenewSessionRequest& request,
                       const RequestContext& context, Done done);
-  bool IsActive() const;
-  void AnswerLeases(Now now, const v1::ReadBarrierRequest& request,
-                    v1::ReadBarrierResponse response, const BarrierDone& done);
   bool Forward(const v1::RenewSessionRequest& request, const RequestContext& context,
                const Done& done);
   void OnLeaderAnswer(uint64_t id, const absl::StatusOr<v1::ReadBarrierResponse>& response);

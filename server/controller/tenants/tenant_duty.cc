@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/base/mutants.h"
+#include "server/metadata/tenants/tenant_outcome.h"
 #include "server/metadata/tenants/tenant_writes.h"
 
 namespace kvorum::controller {
@@ -77,7 +78,7 @@ void TenantDuty::ExecuteBatch(Now now, const v1::ForwardWritesRequest& request,
     }
     std::vector<v1::MetadataRecord> records(2);
     records[0] = std::move(decision.record);
-    *records[1].mutable_write_reason()->mutable_outcome() = std::move(decision.outcome);
+    records[1] = MakeTenantOutcomeRecord(std::move(decision.outcome));
     plan_.AppendBatch(now, std::move(records));
     upkeep_.Note(now.now + TenantUpkeep::kVisitInterval, write.tenant_id());
   }

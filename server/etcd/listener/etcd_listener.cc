@@ -143,7 +143,7 @@ class EtcdListener::Loop final : public CommitListener, private Backend, private
 
   void SendBarrier(BarrierKind kind, v1::ReadBarrierRequest request) override {
     OnNode([this, kind, request = std::move(request)](Node& node, Now now) mutable {
-      node.requests().renewals().AskLeader(now, std::move(request), [this, kind](auto response) {
+      node.tenant_leases().AskLeader(now, std::move(request), [this, kind](auto response) {
         facts_.emplace_back(BarrierFinished{kind, std::move(response)});
       });
     });

@@ -108,7 +108,7 @@ void SimEtcdListener::Write(std::vector<etcd::OutgoingWrite> writes) {
 
 void SimEtcdListener::SendBarrier(etcd::BarrierKind kind, v1::ReadBarrierRequest request) {
   OnNode([this, kind, request = std::move(request)](Now now) {
-    process_.node().requests().renewals().AskLeader(now, request, [this, kind](auto response) {
+    process_.node().tenant_leases().AskLeader(now, request, [this, kind](auto response) {
       facts_.emplace_back(etcd::BarrierFinished{kind, std::move(response)});
     });
   });
