@@ -226,6 +226,11 @@ enum class Mark : size_t {
   kKafkaControlledShutdown,
   kKafkaStaleEpoch,
   kKafkaIsrChanged,
+  // The mode with services.
+  kServiceOwnerChanged,
+  kServiceMovePlanned,
+  kServiceStandbyPrepared,
+  kServiceEphemeralOwner,
   // The mode with tenants.
   kTenantErrorExplained,
   kTenantReadExplained,

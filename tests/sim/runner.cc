@@ -77,6 +77,7 @@ uint64_t PrintMarks(const Marks& marks, const RunnerOptions& options) {
     if (marks.Count(mark) > 0) {
       fmt::print("  {:<34} {}\n", MarkName(mark), marks.Count(mark));
     } else if (MarkName(mark).starts_with("kafka_") == options.kafka &&
+               MarkName(mark).starts_with("service_") == options.services &&
                MarkName(mark).starts_with("tenant_") == options.tenants) {
       never += fmt::format(" {}", MarkName(mark));
       ++missing;

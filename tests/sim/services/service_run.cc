@@ -84,6 +84,17 @@ class ServiceRun {
       node->RecordState();
       for (const client::Shard& shard : node->Owned()) {
         CheckOnlyOwner(*node, shard);
+        if (std::ranges::any_of(places_,
+                                [&](const auto* other) { return other->IsStandbyOf(shard); })) {
+          world_.log.Hit(Mark::kServiceStandbyPrepared);
+        }
+      }
+    }
+    for (const auto& [id, topic] : image().topics().by_id) {
+      for (const auto& [index, partition] : topic.partitions) {
+        if (partition.is_reassigning()) {
+          world_.log.Hit(Mark::kServiceMovePlanned);
+        }
       }
     }
   }
@@ -225,6 +236,13 @@ class ServiceRun {
     const int64_t before = std::exchange(tokens_[{shard.topic, shard.partition}], token);
     KVORUM_CHECK(token > before, "invariant 54 TokensRise: {} follows {}", token, before);
     last_gain_ = world_.queue.now();
+    if (before > 0) {
+      world_.log.Hit(Mark::kServiceOwnerChanged);
+    }
+    if (const Broker* broker = image().brokers().Find(BrokerId(node.id()));
+        broker != nullptr && broker->is_ephemeral) {
+      world_.log.Hit(Mark::kServiceEphemeralOwner);
+    }
   }
 
   // Returns true if each partition has one prepared standby, unless no other node accepts any.
