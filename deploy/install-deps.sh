@@ -62,8 +62,6 @@ linters=(clang libclang-rt-dev llvm shellcheck flake8 checkstyle)
 command -v npm >/dev/null || testing+=(npm)
 # Debian 12's version builds the broker in Go, but is too old for the Go client.
 command -v go >/dev/null || testing+=(golang-go)
-# For the Kubernetes manifests. Debian 12's version is too old for them.
-[[ $system != "debian 13" ]] || command -v kubectl >/dev/null || testing+=(kubectl)
 
 case "${1:-}" in
     "") wanted=("${build[@]}") ;;

@@ -90,9 +90,9 @@ run_on_kubernetes() {
         tests/kubernetes/run.py "$KVORUM_TEST_KUBECONFIG" build/release/bin "$@"
     elif hash kind podman helm kubectl; then
         deploy/build.sh release
-        build_earlier_release 26a62a8 level-8
-        cmake --build build/level-8/build/release --target demo_broker
-        tests/kubernetes/kind.sh build/release/bin build/level-8 build/level-8/build/release/bin "$@"
+        build_earlier_release f7fd6d8 image-0.6
+        cmake --build build/image-0.6/build/release --target demo_broker
+        tests/kubernetes/kind.sh build/release/bin build/image-0.6 build/image-0.6/build/release/bin "$@"
     else
         echo "skipped: see tests/kubernetes/README.md for the tools that this part needs"
         [[ ${CI-} != true ]]

@@ -1,13 +1,13 @@
-# The chart, the Kustomize manifests, the image layer and their runbooks on kind. See tests/kubernetes/README.md.
+# The chart, the image layer and their runbooks on kind. See tests/kubernetes/README.md.
 name: Kubernetes
 
 on:
   pull_request:
     paths:
       - deploy/container-entrypoint.sh
+      - deploy/example-brokers/**
       - deploy/example-service/**
       - deploy/helm/**
-      - deploy/kubernetes/**
       - deploy/layer/**
       - docs/kafka/kubernetes.md
       - docs/operations/kubernetes.md

@@ -23,7 +23,6 @@ if(NOT KVORUM_SANITIZE AND NOT KVORUM_MUTANTS)
   kvorum_deploy_test(bundle_test integration bundle_test.py ${programs} BundleTest
                      $<IF:$<CONFIG:Debug>,UnoptimizedTest,OptimizedTest>)
   kvorum_deploy_test(kafka_entrypoint_test kafka kafka_entrypoint_test.py ${programs})
-  kvorum_deploy_test(rollout_test integration rollout_test.py ${programs})
   kvorum_deploy_test(stop_and_wait_test integration stop_and_wait_test.py ${programs})
   kvorum_deploy_test(alert_commands_test integration alert_commands_test.py ${programs})
   kvorum_deploy_test(health_test integration health_test.py ${programs})

@@ -56,7 +56,7 @@ def unpack(programs, shared):
     tree = (shared / name).rename(shared / UNPACKED)
     for path in ("bin/backup.sh", "bin/restore-drill.sh", "install-deps.sh", "kvorumd.toml", "LICENSE",
                  "helm/kvorum/alerts.yaml",
-                 "kubernetes/base", "prometheus", "grafana", "systemd/kvorum.service", "licenses/libgrpc/LICENSE"):
+                 "example-brokers", "prometheus", "grafana", "systemd/kvorum.service", "licenses/libgrpc/LICENSE"):
         assert (tree / path).exists(), f"the archive lacks {path}"
     grpc = re.search(r"^libgrpc 1\.(\d+)", (tree / "licenses/README").read_text(), re.MULTILINE)
     assert int(grpc[1]) >= 83, grpc[0]

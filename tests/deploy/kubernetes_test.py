@@ -1,17 +1,17 @@
 #!/usr/bin/python3
-"""Checks the chart and the manifests without a cluster: Helm and kubectl render them, and the types of npm's
-kubernetes-models find misspelt fields, wrong values and wrong kinds.
+"""Checks the chart and the examples' manifests without a cluster. The types of npm's kubernetes-models
+find misspelt fields, wrong values and wrong kinds.
 
 Usage: kubernetes_test.py WORK_DIR     where the types are kept from one run to the next
-Needs Helm, kubectl 1.27 or newer and npm, and a registry that npm reaches the first time; else it is skipped (77).
+Needs Helm and npm, and a registry that npm reaches the first time; else it is skipped (77).
 """
+import copy
 import json
 import os
 import re
 import shutil
 import subprocess
 import sys
-import tempfile
 import unittest
 from pathlib import Path
 from typing import Any, ClassVar
@@ -19,8 +19,8 @@ from typing import Any, ClassVar
 import yaml
 
 ROOT = Path(__file__).resolve().parents[2]
-MANIFESTS = ROOT / "deploy/kubernetes"
 CHART = ROOT / "deploy/helm/kvorum"
+TLS_PATCH = ROOT / "deploy/example-brokers/tls-patch.yaml"
 ALL_PARTS = ("tls.enabled=true,kafka.enabled=true,backup.enabled=true,monitoring.podMonitor=true,"
              "monitoring.alerts=true,monitoring.labels.team=a,rescueClaim=data-kvorum-0")
 OWN_CHOICES = (f"{ALL_PARTS},fullnameOverride=other,replicas=7,tls.existingSecrets.controller=a,"
@@ -58,21 +58,6 @@ def install_types(work: Path) -> None:
         skip(f"npm cannot install the types of Kubernetes: {done.stderr.strip()[-300:]}")
 
 
-def render(folder: str, *components: str) -> list[Manifest]:
-    """Renders a folder after enabling the components that its kustomization offers in comments."""
-    with tempfile.TemporaryDirectory() as work:
-        path = Path(shutil.copytree(MANIFESTS, work, dirs_exist_ok=True), folder, "kustomization.yaml")
-        text = path.read_text(encoding="utf-8")
-        for component in components:
-            assert f"#- ../{component}\n" in text, f"{folder} does not offer {component}"
-            text = text.replace(f"#- ../{component}\n", f"- ../{component}\n")
-        path.write_text(text, encoding="utf-8")
-        done = subprocess.run(["kubectl", "kustomize", path.parent], capture_output=True, text=True, check=False)
-    if done.returncode:
-        raise AssertionError(f"{folder}: {done.stderr}")
-    return list(yaml.safe_load_all(done.stdout))
-
-
 def helm(*words: str | Path) -> "subprocess.CompletedProcess[str]":
     return subprocess.run(["helm", f"--kubeconfig={os.devnull}", *words], capture_output=True, text=True, check=False)
 
@@ -93,20 +78,13 @@ def type_of(manifest: Manifest) -> tuple[str, str]:
     return f"{package}/{version}/{kind}", f"I{kind}"
 
 
-def without_nulls(value: Any) -> Any:
-    """Removes null fields, which tell `kubectl apply` to delete a field and are not part of the types."""
-    if isinstance(value, dict):
-        return {key: without_nulls(field) for key, field in value.items() if field is not None}
-    return value
-
-
 def as_typescript(manifests: list[Manifest]) -> str:
     """Returns TypeScript that declares each manifest on its own line, as a constant of its kind's type."""
     lines = []
     for number, manifest in enumerate(manifests):
         module, name = type_of(manifest)
         lines.append(f'import {{ {name} as T{number} }} from "{module}"; '
-                     f"export const m{number}: T{number} = {json.dumps(without_nulls(manifest))};")
+                     f"export const m{number}: T{number} = {json.dumps(manifest)};")
     return "\n".join(lines)
 
 
@@ -125,17 +103,12 @@ class KubernetesTest(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls) -> None:
-        folders = [path.parent.name for path in MANIFESTS.glob("*/kustomization.yaml")
-                   if "kind: Component" not in path.read_text(encoding="utf-8")]
-        variants = ["base tls", "init tls", "backup tls", "base kafka", "base tls kafka kafka-tls"]
-        cls.rendered = {name: render(*name.split()) for name in folders + variants}
-        cls.rendered["rule"] = [yaml.safe_load(subprocess.check_output(MANIFESTS / "prometheus-rule.sh"))]
-        cls.rendered["chart"] = render_chart()
+        cls.rendered = {"chart": render_chart()}
         for name, values in {"all": ALL_PARTS, "five": f"{ALL_PARTS},replicas=5", "own": OWN_CHOICES,
                              "etcd": ETCD_PARTS}.items():
             cls.rendered[f"chart {name}"] = render_chart(f"--set={values}")
-        cls.rendered["example"] = [manifest for path in ROOT.glob("deploy/example-service/*.yaml")
-                                   for manifest in yaml.safe_load_all(path.read_text(encoding="utf-8"))]
+        cls.rendered["examples"] = [manifest for path in ROOT.glob("deploy/example-*/*.yaml") if path != TLS_PATCH
+                                    for manifest in yaml.safe_load_all(path.read_text(encoding="utf-8"))]
 
     def find(self, folder: str, kind: str, name: str = "kvorum") -> Manifest:
         found = [manifest for manifest in self.rendered[folder]
@@ -148,75 +121,59 @@ class KubernetesTest(unittest.TestCase):
         self.assertEqual(complaints(manifests, self.work), "")
 
     def test_the_types_notice_a_misspelt_field(self) -> None:
-        controllers = self.find("base", "StatefulSet")
-        controllers["spec"]["minReadySecond"] = controllers["spec"].pop("minReadySeconds")
-        self.assertIn("minReadySecond", complaints([controllers], self.work))
+        controllers = copy.deepcopy(self.find("chart", "StatefulSet"))
+        controllers["spec"]["serviceNam"] = controllers["spec"].pop("serviceName")
+        self.assertIn("serviceNam", complaints([controllers], self.work))
 
     def test_the_prometheus_rule_is_the_rules_file(self) -> None:
         rules = yaml.safe_load((ROOT / "deploy/prometheus/kvorum.rules.yaml").read_text(encoding="utf-8"))
-        self.assertEqual(self.find("rule", "PrometheusRule")["spec"], rules)
         self.assertEqual(self.find("chart all", "PrometheusRule")["spec"], rules)
 
-    def test_every_mounted_secret_has_a_certificate(self) -> None:
-        manifests = self.rendered["certificates"] + self.rendered["base tls kafka kafka-tls"]
-        issued = {manifest["spec"]["secretName"] for manifest in manifests if manifest["kind"] == "Certificate"}
-        for name in ("base tls", "init tls", "backup tls", "base tls kafka kafka-tls"):
-            mounted = set(re.findall(r'"secretName": "(.*?)"', json.dumps(self.rendered[name])))
-            self.assertTrue(mounted and mounted <= issued, f"{name}: {mounted}")
+    def test_the_brokers_patch_is_valid_and_mounts_what_the_example_creates(self) -> None:
+        brokers = copy.deepcopy(self.find("examples", "StatefulSet", "kafka"))
+        brokers["spec"] |= yaml.safe_load(TLS_PATCH.read_text(encoding="utf-8"))["spec"]
+        self.assertEqual(complaints([brokers], self.work), "")
+        tls, client = brokers["spec"]["template"]["spec"]["volumes"]
+        certificate = self.find("examples", "Certificate", "kafka-broker")["spec"]
+        self.assertEqual(tls["secret"]["secretName"], certificate["secretName"])
+        self.find("chart all", "Issuer", certificate["issuerRef"]["name"])
+        self.find("examples", "ConfigMap", client["configMap"]["name"])
 
-    def test_only_brokers_and_controllers_reach_the_kafka_port(self) -> None:
-        [rule] = self.find("base kafka", "NetworkPolicy", "kvorum-kafka")["spec"]["ingress"]
-        pods = [self.find("base kafka", "StatefulSet", name)["spec"]["template"] for name in ("kafka", "kvorum")]
-        self.assertEqual(rule["from"], [{"podSelector": {"matchLabels": pod["metadata"]["labels"]}} for pod in pods])
-        self.assertIn({"name": rule["ports"][0]["port"], "containerPort": 9093},
-                      pods[1]["spec"]["containers"][0]["ports"])
+    def test_the_example_brokers_reach_the_kafka_port(self) -> None:
+        pod = self.find("examples", "StatefulSet", "kafka")["spec"]["template"]
+        self.assertIn({"from": [{"podSelector": {"matchLabels": pod["metadata"]["labels"]}}], "ports": [{"port": "kafka"}]},
+                      self.find("chart all", "NetworkPolicy")["spec"]["ingress"])
+        variables = {each["name"]: each.get("value") for each in pod["spec"]["containers"][0]["env"]}
+        for address in variables["KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS"].split(","):
+            host, port = address.split(":")
+            self.assertIn({"name": "kafka", "port": int(port)}, self.find("chart all", "Service", host)["spec"]["ports"])
+            self.assertIn(host, self.find("chart all", "Certificate", "kvorum-controller")["spec"]["dnsNames"])
 
     def test_only_controllers_are_selected(self) -> None:
-        labels = self.find("base", "StatefulSet")["spec"]["template"]["metadata"]["labels"]
-        selectors = [self.find("base", "Service")["spec"]["selector"],
-                     self.find("base", "Service", "kvorum-controllers")["spec"]["selector"],
-                     self.find("base", "PodDisruptionBudget")["spec"]["selector"]["matchLabels"],
-                     self.find("base", "NetworkPolicy")["spec"]["podSelector"]["matchLabels"],
-                     self.find("monitor", "PodMonitor")["spec"]["selector"]["matchLabels"]]
+        labels = self.find("chart all", "StatefulSet")["spec"]["template"]["metadata"]["labels"]
+        selectors = [self.find("chart all", "Service")["spec"]["selector"],
+                     self.find("chart all", "Service", "kvorum-controllers")["spec"]["selector"],
+                     self.find("chart all", "PodDisruptionBudget")["spec"]["selector"]["matchLabels"],
+                     self.find("chart all", "NetworkPolicy")["spec"]["podSelector"]["matchLabels"],
+                     self.find("chart all", "PodMonitor")["spec"]["selector"]["matchLabels"]]
         self.assertEqual(selectors, [labels] * len(selectors))
-        others = self.find("init", "Job", "kvorum-init")["spec"]["template"]["metadata"]["labels"]
+        others = self.find("chart etcd", "Job", "kvorum-init")["spec"]["template"]["metadata"]["labels"]
         self.assertFalse(labels.items() <= others.items())
 
-    def test_nothing_that_is_applied_with_the_controllers_initializes(self) -> None:
-        for folder in ("base", "five"):
-            self.assertNotIn("Job", [manifest["kind"] for manifest in self.rendered[folder]])
-
     def test_the_budget_keeps_a_majority_after_kubectl_scale(self) -> None:
-        for folder, controllers in (("base", 3), ("five", 5), ("chart", 3)):
-            self.assertEqual(self.find(folder, "StatefulSet")["spec"]["replicas"], controllers)
-            budget = self.find(folder, "PodDisruptionBudget")["spec"]
-            for replicas in (3, 5, 7):
-                kept = budget["minAvailable"] if "minAvailable" in budget else replicas - budget["maxUnavailable"]
-                self.assertIn(kept, range(replicas // 2 + 1, replicas), f"{folder} with {replicas} pods")
-
-    def test_applying_a_change_restarts_no_pod(self) -> None:
-        for folder in ("base", "five"):
-            spec = self.find(folder, "StatefulSet")["spec"]
-            # Without the null, the API server rejects the change from a RollingUpdate.
-            self.assertEqual(spec["updateStrategy"], {"type": "OnDelete", "rollingUpdate": None})
-            self.assertEqual(spec["podManagementPolicy"], "Parallel")  # immutable
-
-    def test_the_cluster_is_made_of_the_first_three(self) -> None:
-        service = self.find("base", "StatefulSet")["spec"]["serviceName"]
-        job = self.find("init", "Job", "kvorum-init")["spec"]["template"]["spec"]["containers"][0]
-        endpoints = {variable["name"]: variable["value"] for variable in job["env"]}["KVORUM_ENDPOINTS"]
-        self.assertEqual(endpoints.split(","), [f"kvorum-{ordinal}.{service}:7400" for ordinal in range(3)])
+        budget = self.find("chart", "PodDisruptionBudget")["spec"]
+        for replicas in (3, 5, 7):
+            self.assertIn(replicas - budget["maxUnavailable"], range(replicas // 2 + 1, replicas))
 
     def test_each_pod_that_advertises_a_service_has_one_and_a_certificate_for_it(self) -> None:
-        for folder, certificates in (("five", "certificates"), ("chart all", "chart all")):
-            [container] = self.find(folder, "StatefulSet")["spec"]["template"]["spec"]["containers"]
-            self.assertEqual(container["readinessProbe"]["httpGet"]["path"], "/voterz")
-            pods = [f"kvorum-{ordinal}" for ordinal in range(5)]
-            self.assertIn({"name": "POD_SERVICES", "value": " ".join(pods)}, container["env"])
-            names = self.find(certificates, "Certificate", "kvorum-controller")["spec"]["dnsNames"]
-            for pod in pods:
-                self.assertTrue(self.find(folder, "Service", pod)["spec"]["publishNotReadyAddresses"])
-                self.assertIn(f"{pod}.default.svc.cluster.local", names)
+        [container] = self.find("chart all", "StatefulSet")["spec"]["template"]["spec"]["containers"]
+        self.assertEqual(container["readinessProbe"]["httpGet"]["path"], "/voterz")
+        pods = [f"kvorum-{ordinal}" for ordinal in range(5)]
+        self.assertIn({"name": "POD_SERVICES", "value": " ".join(pods)}, container["env"])
+        names = self.find("chart all", "Certificate", "kvorum-controller")["spec"]["dnsNames"]
+        for pod in pods:
+            self.assertTrue(self.find("chart all", "Service", pod)["spec"]["publishNotReadyAddresses"])
+            self.assertIn(f"{pod}.default.svc.cluster.local", names)
 
     def test_the_chart_passes_the_linter(self) -> None:
         for values in ("replicas=3", ALL_PARTS, OWN_CHOICES, ETCD_PARTS):
@@ -232,13 +189,17 @@ class KubernetesTest(unittest.TestCase):
         self.assertEqual(json.dumps(self.rendered["chart all"]).replace('"replicas": 3', '"replicas": 5'),
                          json.dumps(self.rendered["chart five"]))
 
-    def test_the_chart_keeps_the_immutable_fields_and_the_names_of_the_manifests(self) -> None:
-        old, new = (self.find(folder, "StatefulSet")["spec"] for folder in ("base", "chart"))
-        for field in ("selector", "serviceName", "volumeClaimTemplates", "podManagementPolicy"):
-            self.assertEqual(old[field], new[field])
-        old, new = (set(self.find(folder, "Certificate", "kvorum-controller")["spec"]["dnsNames"])
-                    for folder in ("certificates", "chart all"))
-        self.assertLessEqual(old | {"kvorum.default", "kvorum.default.svc"}, new)
+    def test_the_chart_keeps_the_released_immutable_fields_and_names(self) -> None:
+        released = {
+            "selector": {"matchLabels": {"app.kubernetes.io/name": "kvorum", "app.kubernetes.io/component": "controller"}},
+            "serviceName": "kvorum-controllers", "podManagementPolicy": "Parallel",
+            "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": {
+                "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "10Gi"}}}}]}
+        spec = self.find("chart", "StatefulSet")["spec"]
+        self.assertEqual({field: spec[field] for field in released}, released)
+        names = self.find("chart all", "Certificate", "kvorum-controller")["spec"]["dnsNames"]
+        self.assertLessEqual({"localhost", "kvorum", "kvorum.default", "kvorum.default.svc", "kvorum-4.kvorum-controllers",
+                              "*.kvorum-controllers.default.svc.cluster.local"}, set(names))
 
     def test_the_chart_uses_existing_secrets_or_an_issuer(self) -> None:
         text = json.dumps(self.rendered["chart own"])
@@ -268,12 +229,8 @@ class KubernetesTest(unittest.TestCase):
 
 
 def main() -> None:
-    if not all(map(shutil.which, ("npm", "helm", "kubectl"))):
-        skip("npm, helm or kubectl is not installed")
-    version = subprocess.run(["kubectl", "version", "--client"], capture_output=True, text=True, check=False).stdout
-    minor = re.search(r"v1\.(\d+)", version)
-    if not minor or int(minor[1]) < 27:
-        skip(f"kubectl 1.27 or newer is needed, and this is: {version.strip()}")
+    if not all(map(shutil.which, ("npm", "helm"))):
+        skip("npm or helm is not installed")
     KubernetesTest.work = Path(sys.argv.pop(1))
     install_types(KubernetesTest.work)
     unittest.main()

@@ -15,7 +15,6 @@ import typed_manual  # noqa: E402
 
 typed_manual.LONGEST_COMMAND_S = 600
 MANUAL = typed_manual.read_runbooks("kubernetes")
-KUSTOMIZE = typed_manual.read_runbooks("README", "deploy/kubernetes")
 LAYER = typed_manual.read_runbooks("kubernetes", "docs/kafka")
 NAMESPACES = ("kvorum", "visits")
 CONTROLLERS = "--selector=app.kubernetes.io/name=kvorum,app.kubernetes.io/component=controller"
@@ -38,7 +37,7 @@ class Cluster:
         stack.callback(self.delete_namespaces)
         self.kubectl("label", "namespace", "kvorum", "pod-security.kubernetes.io/enforce=restricted")
         self.kubectl("config", "set-context", "--current", "--namespace=kvorum")
-        self.use_manifests(TOP, "test")
+        shutil.copytree(TOP / "deploy", self.box.folder / "deploy")
         self.shell = typed_manual.Shell(str(self.box.folder), f"{programs}:{os.environ['PATH']}")
         stack.callback(os.killpg, self.shell.bash.pid, signal.SIGKILL)
 
@@ -47,15 +46,6 @@ class Cluster:
         self.kubectl("delete", "--namespace=kvorum", "statefulsets", "--all", "--cascade=orphan")
         self.kubectl("delete", "--namespace=kvorum", "pods", "--all", "--now", "--wait=false")
         self.kubectl("delete", "namespace", *NAMESPACES, "--ignore-not-found")
-
-    def use_manifests(self, tree: Path, tag: str) -> None:
-        """Copies a tree's deploy folder, and enters the namespace and the image into its Kustomize manifests."""
-        deploy = self.box.folder / "deploy"
-        shutil.rmtree(deploy, ignore_errors=True)
-        shutil.copytree(tree / "deploy", deploy)
-        for path in deploy.glob("kubernetes/*/*.yaml"):
-            text = path.read_text().replace(".default.svc", ".kvorum.svc").replace("newTag: latest", f"newTag: {tag}")
-            path.write_text(text.replace("newName: kvorum", "newName: localhost/kvorum"))
 
     def follow(self, blocks: list[typed_manual.Block], choices: dict[str, str] | None = None) -> str:
         """Runs blocks of a runbook, and returns their output. `choices` replaces the values that a reader chooses."""

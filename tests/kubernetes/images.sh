@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds the images that run.py needs with Podman, and prints their names.
-# Usage: images.sh BIN_DIR RELEASE_TREE RELEASE_BIN_DIR    the last two hold the sources and programs of 26a62a8
+# Usage: images.sh BIN_DIR RELEASE_TREE RELEASE_BIN_DIR    the last two hold the sources and programs of f7fd6d8
 # KVORUM_BUILD_FLAGS passes flags to `podman build`.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Tests the chart, the Kustomize manifests and the image layer on a disposable Kubernetes cluster. See README.md."""
+"""Tests the chart and the image layer on a disposable Kubernetes cluster. See README.md."""
 import argparse
 import contextlib
 import signal
@@ -15,12 +15,12 @@ import manifests
 import operators
 import routine
 import subchart
-from cluster import KUSTOMIZE, LAYER, MANUAL, Cluster
+from cluster import LAYER, MANUAL, Cluster
 from harness import say
 
 SCENARIOS = {scenario.__name__: scenario for scenario in (
     routine.rollouts, routine.service, bad_releases.bad_releases, crashes.crashes, routine.securing,
-    routine.membership, disasters.disasters, manifests.adoption, manifests.kustomize, manifests.kafka, layer.layer,
+    routine.membership, disasters.disasters, manifests.adoption, manifests.kafka, layer.layer,
     layer.layer_with_provider, layer.layer_loses_two_claims, subchart.subchart)}
 
 
@@ -49,7 +49,7 @@ def main() -> int:
                 failures.append(name)
             followed += cluster.followed
     if not arguments.scenarios and not failures:
-        failures = [f"no scenario runs all of {title!r}" for page in (MANUAL, KUSTOMIZE, LAYER)
+        failures = [f"no scenario runs all of {title!r}" for page in (MANUAL, LAYER)
                     for title, blocks in page.items() if any(block not in followed for block in blocks)]
     say(f"==== failed: {', '.join(failures)}" if failures else "==== passed")
     return 1 if failures else 0

@@ -11,7 +11,7 @@ from harness import TOP, run, say  # noqa: E402
 from installation import NEWEST, VERSIONS, built_once, digest, kafka_bin  # noqa: E402
 
 CHECKS = ["Messages", "Histories", "Configs", "Coverage"]
-IMAGE_FILES = ["deploy/compose.kafka.yaml", "deploy/kubernetes/kafka/kustomization.yaml"]
+IMAGE_FILES = ["deploy/compose.kafka.yaml", "deploy/example-brokers/brokers.yaml"]
 
 
 def numbers(version):

@@ -10,7 +10,7 @@
 {{- end }}
 {{- end }}
 
-{{/* A StatefulSet's selector is immutable, so these labels must equal those in deploy/kubernetes. */}}
+{{/* A StatefulSet's selector is immutable, so these labels must never change. */}}
 {{- define "kvorum.selector" -}}
 app.kubernetes.io/name: {{ include "kvorum.name" . }}
 app.kubernetes.io/component: controller

@@ -1,3 +1,4 @@
+# Three Apache Kafka brokers for the chart's controllers, as in docs/operations/kubernetes.md. They need Kubernetes 1.28.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -43,7 +44,7 @@ spec:
             matchLabels: *labels
       containers:
         - name: kafka
-          image: docker.io/apache/kafka
+          image: docker.io/apache/kafka:4.4.0
           imagePullPolicy: IfNotPresent
           # The image turns each KAFKA_* variable into a property, and formats an empty volume with CLUSTER_ID.
           env:
@@ -63,7 +64,7 @@ spec:
             - name: KAFKA_CONTROLLER_LISTENER_NAMES
               value: CONTROLLER
             - name: KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS
-              value: kvorum-0.kvorum-controllers:9093,kvorum-1.kvorum-controllers:9093,kvorum-2.kvorum-controllers:9093
+              value: kvorum-0:9093,kvorum-1:9093,kvorum-2:9093
             - name: KAFKA_LISTENERS
               value: BROKER://:9092
             - name: KAFKA_ADVERTISED_LISTENERS
@@ -103,14 +104,3 @@ spec:
         resources:
           requests:
             storage: 100Gi
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: kafka
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels:
-      app.kubernetes.io/name: kafka
-      app.kubernetes.io/component: broker

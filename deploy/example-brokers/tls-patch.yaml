@@ -1,7 +1,4 @@
-apiVersion: apps/v1
-kind: StatefulSet
-metadata:
-  name: kafka
+# Adds mutual TLS and ACLs to brokers.yaml.
 spec:
   template:
     spec:

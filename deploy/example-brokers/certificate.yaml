@@ -15,6 +15,19 @@ spec:
     - type: CombinedPEM
   dnsNames:
     - kafka
-    # Replace `default` with your namespace.
-    - kafka.default.svc
-    - "*.kafka-brokers.default.svc"
+    # Replace `kvorum` with your namespace.
+    - kafka.kvorum.svc
+    - "*.kafka-brokers.kvorum.svc"
+---
+# For Kafka's tools in the brokers' pods: --command-config /etc/kafka-client/client.properties
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: kafka-client
+data:
+  client.properties: |
+    security.protocol=SSL
+    ssl.keystore.type=PEM
+    ssl.keystore.location=/etc/kafka/secrets/tls-combined.pem
+    ssl.truststore.type=PEM
+    ssl.truststore.location=/etc/kafka/secrets/ca.crt

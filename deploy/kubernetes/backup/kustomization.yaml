@@ -1,8 +1,0 @@
-# Beside the controllers: kubectl apply -k deploy/kubernetes/backup
-apiVersion: kustomize.config.k8s.io/v1beta1
-kind: Kustomization
-resources:
-  - backup.yaml
-components:
-  - ../image
-  #- ../tls
