@@ -17,7 +17,7 @@ RUN deploy/conda.sh cmake --preset release -DKVORUM_BUILD_TESTS=OFF \
     && deploy/conda.sh deploy/bundle.py build/release/bin /bundle
 
 FROM docker.io/library/debian:trixie-slim AS controller
-# The health checks of Kafka containers often call nc or pgrep. The entry point reads certificates with openssl.
+# The health checks of Kafka containers often call nc or pgrep.
 RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends netcat-openbsd openssl procps >/dev/null \
         -o 'DPkg::Options::=--path-exclude=/usr/share/man/*' -o 'DPkg::Options::=--path-exclude=/usr/share/locale/*' \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/* /var/cache/debconf/* /var/lib/dpkg/*-old /var/log/apt/* /var/log/dpkg.log

@@ -13,36 +13,6 @@ fail() {
     exit 1
 }
 
-# Usage: certificates_cover HOST [FLAG OF kvorumd ...]
-certificates_cover() {
-    host=$1
-    shift
-    # auto-join is invalid without an advertised address. `kvorumd run` reports any other error.
-    KVORUM_CONTROLLER_ADVERTISED=$host:7401 kvorumd config "$@" 2>/dev/null |
-        sed -nE 's/^[a-z-]*tls-[a-z-]*directory +=  *(.*[^ ]) +# [a-z]+$/\1/p' |
-        while read -r directory; do
-            [ "$directory" != off ] || continue
-            openssl x509 -in "$directory/tls.crt" -noout -checkhost "$host" | grep -q 'does match' || exit 1
-        done
-}
-
-# Prints the name that the pod advertises. POD_SERVICES lists the pods that have a Service of their own name, with
-# ports 7400, 7401, 9093 and 2379. Its address outlives the pod, so cached DNS answers stay valid after a restart.
-advertised_name() {
-    service=$pod.${name#*.*.}
-    case " ${POD_SERVICES:-} " in
-        *" $pod "*)
-            if certificates_cover "$service" "$@"; then
-                echo "$service"
-                return
-            fi
-            echo "container-entrypoint: warning: advertising $name, whose address changes at each restart." \
-                "Add $service to the certificate, and restart the pod." >&2
-            ;;
-    esac
-    echo "$name"
-}
-
 # kvorum-0 is node KVORUM_BASE_ID, by default 1. Use 9001 with Kafka, whose brokers cannot share an id
 # with a controller. Kubernetes writes the full name of a pod into its /etc/hosts.
 name_after_pod() {
@@ -62,7 +32,12 @@ name_after_pod() {
     : "${KVORUM_NODE_ID:=$((ordinal + KVORUM_BASE_ID))}"
     unset KVORUM_BASE_ID
     export KVORUM_NODE_ID
-    advertised=$(advertised_name "$@")
+    # POD_SERVICES lists the pods that have a Service of their own name, with ports 7400, 7401, 9093 and 2379.
+    # Its address outlives the pod, so cached DNS answers stay valid after a restart.
+    case " ${POD_SERVICES:-} " in
+        *" $pod "*) advertised=$pod.${name#*.*.} ;;
+        *) advertised=$name ;;
+    esac
     case "${KVORUM_KAFKA_LISTENER:-}" in
         *:9093) export KVORUM_KAFKA_ADVERTISED="${KVORUM_KAFKA_ADVERTISED:-$advertised:9093}" ;;
         *:*) export KVORUM_KAFKA_ADVERTISED="${KVORUM_KAFKA_ADVERTISED:-$name:${KVORUM_KAFKA_LISTENER##*:}}" ;;
@@ -98,6 +73,6 @@ if [ "$command" = format ]; then
 fi
 unset KVORUM_INITIAL_VOTERS
 if [ "$command" = statefulset ]; then
-    name_after_pod "$@"
+    name_after_pod
 fi
 exec kvorumd run "$@"

@@ -8,8 +8,6 @@ failed=0
 
 cat >"$work/kvorumd" <<'SH'
 #!/bin/sh
-[ "$1" != config ] || exec printf '%-30s = %-24s # flag\n' tls-directory "${3:-}" kafka-tls-directory "" \
-    etcd-tls-directory off
 echo "kvorumd $*"
 env | grep ^KVORUM_ | sort
 SH
@@ -56,17 +54,9 @@ expect POD=kvorum.n statefulset 'not a pod of a StatefulSet'
 pod=POD=kvorum-1.kvorum-controllers.prod.svc.local
 own=KVORUM_CONTROLLER_ADVERTISED=kvorum-1.prod.svc.local:7401
 headless=KVORUM_CONTROLLER_ADVERTISED=${pod#POD=}:7401
-certify() {
-    openssl req -x509 -newkey ed25519 -noenc -subj /CN=controller -addext "subjectAltName=DNS:$1" \
-        -keyout "$work/tls.key" -out "$work/tls.crt" 2>/dev/null
-}
 expect "$pod,POD_SERVICES=kvorum-0 kvorum-1" statefulset "$own" KVORUM_CLIENT_ADVERTISED=kvorum-1.prod.svc.local:7400
 expect "$pod,POD_SERVICES=kvorum-0 kvorum-10" statefulset "$headless"
 expect "$pod,POD_SERVICES=kvorum-1,KVORUM_ETCD_LISTENER=0.0.0.0:2379" statefulset \
     KVORUM_ETCD_ADVERTISED=kvorum-1.prod.svc.local:2379
 expect "$pod,POD_SERVICES=kvorum-1,KVORUM_ETCD_LISTENER=0.0.0.0:4001" statefulset "KVORUM_ETCD_ADVERTISED=${pod#POD=}:4001"
-certify '*.kvorum-controllers.prod.svc.local'
-expect "$pod,POD_SERVICES=kvorum-1" "statefulset --tls-directory $work" "$headless" 'Add kvorum-1.prod.svc.local to'
-certify '*.prod.svc.local'
-expect "$pod,POD_SERVICES=kvorum-1" "statefulset --tls-directory $work" "$own"
 exit "$failed"
