@@ -1,16 +1,17 @@
 #!/usr/bin/python3
-"""Runs the commands of the chart's Jobs against real controllers, with the files that Kubernetes would mount.
+"""Runs the commands of the chart's Jobs and of its stop hook against real controllers, with the files that Kubernetes would mount.
 
 Usage: chart_jobs_test.py BIN_DIR
 """
 import os
 import shutil
 import sys
+import time
 import unittest
 from pathlib import Path
 from typing import Any, Sequence
 
-from chart_test import CHART, container, render
+from chart_test import CHART, container, pods, render
 from harness import Controllers, Sandbox, call_etcd, wait_for
 from kubernetes_test import skip
 
@@ -66,6 +67,15 @@ class ChartJobsTest(unittest.TestCase):
         self.assertEqual(changed["id"], created["id"])
         self.assertEqual([int(limit) for limit in changed["limits"].values()], [1 << 30, 1 << 30, 7])
         self.assertEqual([binding["read_only"] for binding in changed["bindings"]], [True, False])
+
+    def test_the_stop_hook_delays_even_a_pod_that_no_quorum_needs(self) -> None:
+        self.cluster.start(1)
+        hook = container(pods(render({"stopDelaySeconds": 2}))["kvorumd"])["lifecycle"]["preStop"]["exec"]["command"]
+        began = time.monotonic()
+        process = self.box.spawn(*hook, env={"KVORUM_HTTP_LISTENER": self.cluster.listeners["http"][1],
+                                             "PATH": f"{PROGRAMS}:{os.environ['PATH']}"})
+        self.assertEqual(process.wait(), 0, process)
+        self.assertGreaterEqual(time.monotonic() - began, 2)
 
 
 if __name__ == "__main__":

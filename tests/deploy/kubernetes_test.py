@@ -221,6 +221,7 @@ class KubernetesTest(unittest.TestCase):
     def test_the_chart_names_a_bad_value(self) -> None:
         for values, named in (("replica=5", "replica"), ("replicas=4", "replicas"), ("tls.enable=true", "enable"),
                               ("storage.size=10GB", "size"), ("settings.node-id=1", "node-id"),
+                              ("stopDelaySeconds=116", "terminationGracePeriodSeconds"),
                               ("tls.issuerRef.name=a", "tls.enabled"), ("fullnameOverride=a.b", "fullnameOverride"),
                               ("tls.enabled=true,tls.existingSecrets.controller=a", "admin")):
             done = helm("template", CHART, f"--set={values}")

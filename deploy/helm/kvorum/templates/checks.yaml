@@ -32,6 +32,9 @@
 {{- fail (printf "The chart controls %s. Remove it from extraEnv." .name) }}
 {{- end }}
 {{- end }}
+{{- if gt (add 5 (include "kvorum.stopDelay" .)) (int .Values.terminationGracePeriodSeconds) }}
+{{- fail "A controller needs time to stop. Set terminationGracePeriodSeconds to at least stopDelaySeconds plus 5." }}
+{{- end }}
 {{- with .Values.tls }}
 {{- if and (not .enabled) (or .issuerRef .existingSecrets .extraDnsNames) }}
 {{- fail "The tls values have no effect without tls.enabled=true. Set it, or remove them." }}

@@ -83,10 +83,11 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # A rollout of parallel pods can stop this one although a pod with a lower ordinal is down.
+          # Services send connections to a deleted pod until every node's proxy has learned of the deletion, so it
+          # keeps serving. The check follows, because a rollout can stop this pod although another one is down.
           lifecycle:
             preStop:
-              exec: {command: [kvorumd, check, stop, --wait]}
+              exec: {command: [sh, -c, "sleep {{ include "kvorum.stopDelay" . }} && exec kvorumd check stop --wait"]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/kvorum}
       {{- if .Values.tls.enabled }}
