@@ -58,6 +58,11 @@ def flags(manifests: list[Manifest]) -> list[str]:
     return container(pods(manifests)["kvorumd"])["args"]
 
 
+def peers(manifests: list[Manifest], port: str | int) -> list[Manifest]:
+    [policy] = [each for each in manifests if each["kind"] == "NetworkPolicy"]
+    return [peer for rule in policy["spec"]["ingress"] if rule.get("ports") == [{"port": port}] for peer in rule["from"]]
+
+
 class ChartTest(unittest.TestCase):
     def setUp(self) -> None:
         self.work = Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -213,11 +218,6 @@ class ChartTest(unittest.TestCase):
             self.assertNotEqual(names(render(ETCD | change), "Job"), [first])
 
     def test_the_namespace_reaches_only_the_etcd_port_and_the_jobs_reach_the_native_one(self) -> None:
-        def peers(manifests: list[Manifest], port: str) -> list[Manifest]:
-            [policy] = [each for each in manifests if each["kind"] == "NetworkPolicy"]
-            return [peer for rule in policy["spec"]["ingress"] if rule.get("ports") == [{"port": port}]
-                    for peer in rule["from"]]
-
         manifests = render(ETCD)
         self.assertEqual(peers(manifests, "etcd"), [{"podSelector": {}}])
         self.assertNotIn({"podSelector": {}}, peers(manifests, "clients"))
@@ -264,7 +264,8 @@ class ChartTest(unittest.TestCase):
                              ["prod", *(f"prod-{ordinal}" for ordinal in range(5)), "prod-controllers"])
             self.assertEqual(names(manifests, "PersistentVolumeClaim"), ["prod-backups"])
             self.assertEqual(names(manifests, "Pod"), ["rescue-claim"])
-            self.assertEqual(render(ETCD, copy), render(ETCD))
+            closed = ETCD | {"networkPolicy": {"clients": []}}  # the released default is an explicit value here
+            self.assertEqual(render(closed, copy), render(closed))
 
 
 if __name__ == "__main__":

@@ -182,7 +182,7 @@ class KubernetesTest(unittest.TestCase):
 
     def test_the_chart_depends_only_on_its_values(self) -> None:
         self.assertEqual(render_chart(f"--set={ALL_PARTS}", "--is-upgrade", "--no-hooks"), self.rendered["chart all"])
-        for path in CHART.glob("templates/*"):
+        for path in set(CHART.glob("templates/*")) - {CHART / "templates/live-checks.yaml"}:
             self.assertNotRegex(path.read_text(encoding="utf-8"), r"\blookup\b")
 
     def test_growing_the_chart_changes_only_the_number_of_replicas(self) -> None:

@@ -1,4 +1,4 @@
-{{/* The templates use no hooks, lookups or random values, because tools such as Argo CD only render them. */}}
+{{/* No object depends on hooks, lookups or random values, because tools such as Argo CD only render the templates. */}}
 
 {{- define "kvorum.name" -}}
 {{- if .Values.fullnameOverride }}

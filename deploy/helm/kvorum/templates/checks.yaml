@@ -60,3 +60,7 @@
 {{- end }}
 {{- end }}
 {{- end }}
+{{- $isTrusted := or (include "kvorum.isIsolated" .) (eq (toString (get (.Values.settings | default dict) "trusted-network")) "true") }}
+{{- if and (include "kvorum.exposesTenants" .) (not $isTrusted) }}
+{{- fail "Port 7400 would give the tenants' data to pods without a login. Set tls.enabled=true with settings.authorization unset, or close the port with networkPolicy.enabled=true and networkPolicy.clients=[]. If you trust everything that can reach the port, set settings.trusted-network=true." }}
+{{- end }}

@@ -10,6 +10,9 @@
 {{- if (.Values.etcd).enabled }}
 - {name: KVORUM_ETCD_LISTENER, value: "0.0.0.0:2379"}
 {{- end }}
+{{- if include "kvorum.isIsolated" . }}
+- {name: KVORUM_TRUSTED_NETWORK, value: "true"}
+{{- end }}
 {{- if .Values.tls.enabled }}
 # This makes kvorumctl act as admin in `kubectl exec`. A controller's key already gives full control.
 - {name: KVORUM_TLS_DIRECTORY, value: /etc/kvorum-admin-tls}

@@ -12,17 +12,10 @@ spec:
         - podSelector:
             matchLabels:
               {{- include "kvorum.selector" . | nindent 14 }}
-    - from:
-        - podSelector:
-            matchLabels:
-              app.kubernetes.io/name: {{ include "kvorum.name" . }}-backup
-        {{- if or .Values.initialize (.Values.etcd).tenants }}
-        - podSelector:
-            matchLabels:
-              app.kubernetes.io/name: {{ include "kvorum.name" . }}-setup
-        {{- end }}
+    - from: {{ include "kvorum.ownPeers" . }}
       ports: [{port: clients}]
-    {{- $lists := omit .Values.networkPolicy "enabled" "etcd" }}
+    {{- $lists := pick .Values.networkPolicy "http" "kafka" }}
+    {{- $_ := set $lists "clients" (include "kvorum.clientPeers" . | fromJsonArray) }}
     {{- if (.Values.etcd).enabled }}
     {{- /* The values of an earlier release lack this list. */}}
     {{- $_ := set $lists "etcd" (dig "etcd" (list (dict "podSelector" (dict))) .Values.networkPolicy) }}

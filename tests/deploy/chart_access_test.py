@@ -1,0 +1,130 @@
+#!/usr/bin/python3
+"""Checks who the chart admits to port 7400, and what it refuses because of the live cluster. It needs only Helm."""
+import json
+import os
+import re
+import shutil
+import tempfile
+import threading
+import unittest
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from unittest import mock
+
+from chart_test import ALL_PODS, CHART, ETCD, Refusal, container, peers, pods, render
+from kubernetes_test import skip
+
+HERE = {"podSelector": {"matchLabels": {"kvorum-client": "true"}}}
+ANYWHERE = {"namespaceSelector": {}, **HERE}
+TLS = {"tls": {"enabled": True}}
+ANONYMOUS = {"etcd": {"enabled": True, "tenants": {"app": {"users": [{"name": "ANONYMOUS"}]}}}}
+# The kinds that the API server knows, by their version.
+KINDS = {"v1": ("Service", "PersistentVolumeClaim"), "apps/v1": ("StatefulSet",), "batch/v1": ("Job",),
+         "policy/v1": ("PodDisruptionBudget",), "networking.k8s.io/v1": ("NetworkPolicy",),
+         "cert-manager.io/v1": ("Certificate", "Issuer")}
+
+
+class ApiServer(BaseHTTPRequestHandler):
+    """Serves the server's `documents` by their paths, which is enough for Helm's lookups."""
+
+    def do_GET(self):
+        document = self.server.documents.get(self.path.split("?")[0])
+        self.send_response(200 if document else 404)
+        self.send_header("Content-Type", "application/json")
+        self.end_headers()
+        self.wfile.write(json.dumps(document or {}).encode())
+
+    def log_message(self, *_):
+        pass
+
+
+def documents_of(manifests):
+    """Returns what an API server would show after the manifests were applied."""
+    groups = [{"name": version.split("/")[0], "versions": [{"groupVersion": version, "version": "v1"}]}
+              for version in KINDS if version != "v1"]
+    documents = {"/version": {"major": "1", "minor": "34", "gitVersion": "v1.34.0"}, "/api": {"versions": ["v1"]},
+                 "/apis": {"groups": groups}}
+    for version, kinds in KINDS.items():
+        root = "/api/v1" if version == "v1" else f"/apis/{version}"
+        documents[root] = {"groupVersion": version, "resources": [
+            {"name": kind.lower(), "kind": kind, "namespaced": True, "verbs": ["get"]} for kind in kinds]}
+        for each in (each for each in manifests if each["kind"] in kinds):
+            documents[f"{root}/namespaces/default/{each['kind'].lower()}/{each['metadata']['name']}"] = each
+    return documents
+
+
+def clients(manifests):
+    """Returns the peers of port 7400 other than the chart's own pods."""
+    return [peer for peer in peers(manifests, "clients") if "app.kubernetes.io/name" not in json.dumps(peer)]
+
+
+def is_trusted(manifests):
+    return {"name": "KVORUM_TRUSTED_NETWORK", "value": "true"} in container(pods(manifests)["kvorumd"])["env"]
+
+
+def explicit(*listed):
+    return {"networkPolicy": {"clients": list(listed)}}
+
+
+class ChartAccessTest(unittest.TestCase):
+    def render_beside(self, live, values, release="kvorum"):
+        """Renders the chart in a cluster that has the objects `live`."""
+        with ThreadingHTTPServer(("127.0.0.1", 0), ApiServer) as server, tempfile.TemporaryDirectory() as home:
+            server.documents = documents_of(live)
+            threading.Thread(target=server.serve_forever, args=[0.01]).start()
+            Path(home, "config").write_text(json.dumps({
+                "clusters": [{"name": "a", "cluster": {"server": f"http://127.0.0.1:{server.server_port}"}}],
+                "contexts": [{"name": "a", "context": {"cluster": "a"}}], "current-context": "a"}))
+            self.enterContext(mock.patch.dict(os.environ, KUBECACHEDIR=home))
+            try:
+                return render(values, CHART, release, f"--kubeconfig={home}/config", "--dry-run=server",
+                              "--disable-openapi-validation", "--take-ownership")
+            finally:
+                server.shutdown()
+
+    def test_the_default_follows_tls_and_the_credentials(self):
+        migrating = {"settings": {"tls-mode": "allow", "authorization": "off"}}
+        for values, expected in (({}, [HERE]), (ANONYMOUS, [HERE]), (ETCD, []), (TLS, [ANYWHERE]),
+                                 (TLS | ETCD, [ANYWHERE]), (TLS | migrating, [HERE]), (TLS | ETCD | migrating, []),
+                                 (TLS | ETCD | {"settings": {"authorization": False}}, []),
+                                 (TLS | ETCD | {"settings": {"authorization": "log"}}, [])):
+            manifests = render(values)
+            self.assertEqual((clients(manifests), is_trusted(manifests)), (expected, not expected), values)
+
+    def test_the_network_is_trusted_only_if_the_charts_pods_alone_pass(self):
+        for values, expected in ((explicit(ANYWHERE), [ANYWHERE]), (TLS | explicit(HERE), [HERE]), (explicit(), [])):
+            manifests = render(values)
+            self.assertEqual((clients(manifests), is_trusted(manifests)), (expected, not expected), values)
+        self.assertFalse(is_trusted(render({"networkPolicy": {"enabled": False, "clients": []}})))
+
+    def test_the_charts_own_pods_always_pass(self):
+        manifests = render(ALL_PODS | ETCD | explicit())
+        for name in ("backup", "rescue", "setup"):
+            labels = pods(manifests)[name]["metadata"]["labels"]
+            self.assertIn({"podSelector": {"matchLabels": labels}}, peers(manifests, "clients"))
+
+    def test_values_with_which_no_credential_could_be_stored_are_refused(self):
+        for values in (explicit(HERE), {"networkPolicy": {"enabled": False}}):
+            with self.assertRaisesRegex(Refusal, "tls.enabled.*networkPolicy.clients.*trusted-network"):
+                render(ETCD | values)
+        manifests = render(ETCD | explicit(HERE) | {"settings": {"trusted-network": True}})
+        self.assertEqual(clients(manifests), [HERE])
+
+    def test_a_default_never_narrows_the_live_policy(self):
+        for live, values, kept, default in ((explicit(ANYWHERE), {}, [ANYWHERE], [HERE]), ({}, ETCD, [HERE], [])):
+            with self.assertRaises(Refusal) as refusal:
+                self.render_beside(render(live), values)
+            offered = re.findall(r"'networkPolicy.clients=(.*?)'", str(refusal.exception))
+            self.assertEqual([json.loads(each) for each in offered], [kept, default], refusal.exception)
+            self.assertEqual(clients(self.render_beside(render(live), values | explicit(*default))), default)
+
+    def test_a_default_can_keep_or_widen_the_live_policy(self):
+        for live, values in (({}, {}), ({}, TLS), (explicit(ANYWHERE), TLS), (ETCD, ETCD), (ETCD, {})):
+            self.assertEqual(clients(self.render_beside(render(live), values)), clients(render(values)))
+        self.assertEqual(clients(self.render_beside([], ETCD)), [])
+
+
+if __name__ == "__main__":
+    if not shutil.which("helm"):
+        skip("helm is not installed")
+    unittest.main()
