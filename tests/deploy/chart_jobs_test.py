@@ -24,9 +24,9 @@ class ChartJobsTest(unittest.TestCase):
         self.cluster = Controllers(self.box, PROGRAMS)
         self.cluster.listeners["etcd"] = {}
 
-    def run_jobs(self, tenant: dict[str, Any], secret: dict[str, str], options: Sequence[str] = ()) -> None:
+    def run_jobs(self, tenant: dict[str, Any] | None, secret: dict[str, str], options: Sequence[str] = ()) -> None:
         """Starts all Jobs before any controller that is not running yet, and waits for their success."""
-        values = {"initialize": True, "etcd": {"enabled": True, "tenants": {"shop": tenant}}}
+        values = {"initialize": True, "etcd": {"enabled": True, "tenants": {"shop": tenant} if tenant else {}}}
         jobs = []
         for job in (each for each in render(values, CHART, "prod", *options) if each["kind"] == "Job"):
             pod = job["spec"]["template"]
@@ -67,6 +67,21 @@ class ChartJobsTest(unittest.TestCase):
         self.assertEqual(changed["id"], created["id"])
         self.assertEqual([int(limit) for limit in changed["limits"].values()], [1 << 30, 1 << 30, 7])
         self.assertEqual([binding["read_only"] for binding in changed["bindings"]], [True, False])
+
+    def test_the_values_are_the_whole_truth_for_their_users_only(self) -> None:
+        def bound() -> dict[str, tuple[bool, bool]]:
+            return {each["principal"].removeprefix("User:"): (each["read_only"], each["has_password"])
+                    for each in self.cluster.ctl("tenant", "describe", "shop")["bindings"]}
+
+        secret = {"name": "prod-etcd"}
+        self.run_jobs({"users": [{"name": "stays", "readOnly": True, "passwordSecret": secret}, {"name": "stays *"}]},
+                      {"password": "sesame"})
+        self.cluster.ctl("tenant", "bind", "shop", "--principal=User:manual")
+        self.assertEqual(bound(), {"stays": (True, True), "stays *": (False, False), "manual": (False, False)})
+        self.run_jobs({"users": [{"name": "stays"}]}, {}, ["--is-upgrade"])
+        self.assertEqual(bound(), {"stays": (False, False), "manual": (False, False)})
+        self.run_jobs(None, {}, ["--is-upgrade"])
+        self.assertEqual(bound(), {"manual": (False, False)})
 
     def test_the_stop_hook_delays_even_a_pod_that_no_quorum_needs(self) -> None:
         self.cluster.start(1)

@@ -6,6 +6,7 @@ kubernetes_test.py checks the fields of the rendered objects.
 import json
 import re
 import shutil
+import subprocess
 import tempfile
 import unittest
 from pathlib import Path
@@ -208,7 +209,7 @@ class ChartTest(unittest.TestCase):
     def test_only_an_installation_with_initialize_creates_a_cluster(self) -> None:
         self.assertEqual(names(render({"initialize": True}, CHART, "prod", "--no-hooks"), "Job"), ["prod-init"])
         self.assertEqual(names(render({"initialize": True}, CHART, "prod", "--is-upgrade"), "Job"), [])
-        self.assertEqual(names(render({"etcd": {"enabled": True}}), "Job"), [])
+        self.assertNotIn("kvorum-init", names(render({"etcd": {"enabled": True}}), "Job"))
         self.assertEqual(names(render({**ETCD, "initialize": True, "replicas": 0}), "Job"), [])
 
     def test_the_tenants_job_is_renamed_exactly_if_its_pod_changes(self) -> None:
@@ -216,6 +217,13 @@ class ChartTest(unittest.TestCase):
         self.assertEqual(names(render({**ETCD, "replicas": 5}, CHART, "kvorum", "--is-upgrade"), "Job"), [first])
         for change in ({"image": {"tag": "next"}}, {"etcd": {"enabled": True, "tenants": {"app": {"users": []}}}}):
             self.assertNotEqual(names(render(ETCD | change), "Job"), [first])
+
+    def test_the_job_of_the_most_tenants_can_be_executed(self) -> None:
+        tenants = {f"tenant-{number}": {"users": [{"name": f"user-{number}", "passwordSecret": {"name": "own"}}]}
+                   for number in range(1000)}
+        pod = pods(render({"etcd": {"enabled": True, "tenants": tenants}}))["setup"]
+        subprocess.run(["true", *container(pod)["args"]], check=True)
+        self.assertLess(len(json.dumps(pod)), 1 << 20)
 
     def test_the_namespace_reaches_only_the_etcd_port_and_the_jobs_reach_the_native_one(self) -> None:
         manifests = render(ETCD)

@@ -43,27 +43,27 @@ spec:
   {{- include "kvorum.jobSpec" (list . $endpoints (list "kvorumctl" "cluster" "init" "--if-needed") (list)) | nindent 2 }}
 {{- end }}
 
-{{- if and (.Values.etcd).tenants .Values.replicas }}
-{{- $lines := list "kvorumctl status --wait" }}
+{{- /* This Job also runs without tenants, to unbind the users of the last one. */}}
+{{- if and (.Values.etcd).enabled .Values.replicas }}
+{{- /* Each tenant and user has its own arguments, because Linux limits one argument to 128 KiB. */}}
+{{- $arguments := list "sh" "-c" (.Files.Get "apply-tenants.sh") "apply-tenants.sh" }}
 {{- $passwords := list }}
 {{- range $name, $tenant := .Values.etcd.tenants }}
 {{- $limits := include "kvorum.tenantLimits" $tenant | fromYaml }}
 {{- $flags := printf "--max-bytes=%dMiB --max-history-bytes=%dMiB --max-leases=%d" (int $limits.keys) (int $limits.history) (int $limits.leases) }}
-{{- $lines = append $lines (printf "kvorumctl tenant create %s --if-not-exists %s" $name $flags) }}
-{{- $lines = append $lines (printf "kvorumctl tenant alter %s %s" $name $flags) }}
+{{- $arguments = concat $arguments (list $name $flags) }}
 {{- range $tenant.users }}
-{{- $line := printf "kvorumctl tenant bind %s '--principal=User:%s'" $name .name }}
-{{- if .readOnly }}{{ $line = print $line " --read-only" }}{{ end }}
+{{- $access := .readOnly | default false | ternary "--read-only" "" }}
 {{- with .passwordSecret }}
 {{- $file := toString (len $passwords) }}
-{{- $line = print $line " --password-file=/etc/kvorum-passwords/" $file }}
+{{- $access = print $access " --password-file=/etc/kvorum-passwords/" $file }}
 {{- $item := dict "key" (.key | default "password") "path" $file }}
 {{- $passwords = append $passwords (dict "secret" (dict "name" (tpl .name $) "items" (list $item))) }}
 {{- end }}
-{{- $lines = append $lines $line }}
+{{- $arguments = concat $arguments (list (print $name " User:" .name) $access) }}
 {{- end }}
 {{- end }}
-{{- $spec := include "kvorum.jobSpec" (list . (print (include "kvorum.name" .) ":7400") (list "sh" "-exc" (join "\n" $lines)) $passwords) }}
+{{- $spec := include "kvorum.jobSpec" (list . (print (include "kvorum.name" .) ":7400") $arguments $passwords) }}
 ---
 # The name follows the content, because a Job's pod is immutable.
 apiVersion: batch/v1
