@@ -11,7 +11,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from unittest import mock
 
-from chart_test import ALL_PODS, CHART, ETCD, Refusal, container, peers, pods, render
+import yaml
+from chart_test import ALL_PODS, CHART, ETCD, ROOT, Refusal, container, names, peers, pods, render
 from kubernetes_test import skip
 
 HERE = {"podSelector": {"matchLabels": {"kvorum-client": "true"}}}
@@ -122,6 +123,20 @@ class ChartAccessTest(unittest.TestCase):
         for live, values in (({}, {}), ({}, TLS), (explicit(ANYWHERE), TLS), (ETCD, ETCD), (ETCD, {})):
             self.assertEqual(clients(self.render_beside(render(live), values)), clients(render(values)))
         self.assertEqual(clients(self.render_beside([], ETCD)), [])
+
+    def test_the_claims_of_a_replaced_etcd_are_not_mounted(self):
+        def claim(name, owner):
+            return {"apiVersion": "v1", "kind": "PersistentVolumeClaim",
+                    "metadata": {"name": name, "labels": {"app.kubernetes.io/name": owner}}}
+
+        guide = (ROOT / "docs/etcd/guide.md").read_text().replace("REGISTRY", "localhost")
+        values = yaml.safe_load(re.search(r"```yaml\n(kvorum:.*?)```", guide, re.S)[1])["kvorum"]
+        live = [claim("data-prod-etcd-0", "etcd"), claim("data-prod-kvorum-0", "prod-kvorum")]
+        manifests = self.render_beside(live, values, "prod")
+        self.assertEqual(names(manifests, "StatefulSet"), ["prod-kvorum"])
+        self.assertIn("prod-etcd", names(manifests, "Service"))
+        with self.assertRaisesRegex(Refusal, "data-prod-etcd-0 belongs to etcd.*nameOverride"):
+            self.render_beside(live, ETCD | {"nameOverride": "etcd"}, "prod")
 
 
 if __name__ == "__main__":

@@ -237,6 +237,21 @@ class ChartTest(unittest.TestCase):
         self.assertEqual(peers(render({**ETCD, "networkPolicy": {"etcd": []}}), "etcd"), [])
         self.assertEqual(peers(render({}), "etcd"), [])
 
+    def test_a_tenants_service_leads_to_ready_controllers_and_is_in_the_certificate(self) -> None:
+        def tenants(*services: str) -> dict[str, Any]:
+            return {"tls": {"enabled": True}, "etcd": {"enabled": True, "tenants": {
+                f"t{number}": {"users": [], "serviceName": name} for number, name in enumerate(services)}}}
+
+        specs = {(each["kind"], each["metadata"]["name"]): each["spec"]
+                 for each in render(tenants("{{ .Release.Name }}-etcd"))}
+        self.assertEqual(specs["Service", "kvorum-etcd"], {
+            "selector": specs["Service", "kvorum"]["selector"],
+            "ports": [{"name": "client", "port": 2379, "targetPort": "etcd"}]})
+        self.assertIn("kvorum-etcd.default.svc.cluster.local", specs["Certificate", "kvorum-controller"]["dnsNames"])
+        for services in (["a", "a"], ["kvorum"], ["kvorum-4"], ["a.b"]):
+            with self.assertRaisesRegex(Refusal, "serviceName"):
+                render(tenants(*services))
+
     def test_tenants_raise_only_the_default_memory_request(self) -> None:
         two = {"a": {"users": []}, "b": {"users": [], "maxBytes": "1Gi", "maxHistoryBytes": "100MiB"}}
         for tenants, resources, expected in (({}, {}, "1472Mi"), (two, {}, f"{512 + 960 + 2560 + 125}Mi"),

@@ -1,23 +1,36 @@
 """Installs a parent chart whose application uses Kvorum as its etcd, and then takes pods and a volume away."""
 import json
 import shutil
+import subprocess
 from pathlib import Path
 
 from cluster import CONTROLLERS, MANUAL, Cluster
 from harness import say, wait_for
+from routine import await_rollout
 
 VALUES = {"kvorum": {
     "fullnameOverride": "kvorum", "initialize": True, "image": {"repository": "localhost/kvorum", "tag": "test"},
     "etcd": {"enabled": True, "tenants": {"shop": {
-        "maxBytes": "16Mi", "users": [{"name": "shop", "passwordSecret": {"name": "{{ .Release.Name }}-etcd"}}]}}}}}
+        "serviceName": "{{ .Release.Name }}-etcd", "maxBytes": "16Mi",
+        "users": [{"name": "shop", "passwordSecret": {"name": "{{ .Release.Name }}-etcd"}}]}}}}}
 # Usage: CLIENT PATH REQUEST. It logs in, and prints the response of one call of etcd's JSON API.
 CLIENT = """
 import json, os, sys, urllib.request
 def call(path, body, **headers):
-    request = urllib.request.Request(f"http://kvorum:2379/v3/{path}", body.encode(), headers)
+    request = urllib.request.Request(f"http://prod-etcd:2379/v3/{path}", body.encode(), headers)
     return urllib.request.urlopen(request, timeout=10).read().decode()
 login = json.dumps({"name": "shop", "password": os.environ["PASSWORD"]})
 print(call(*sys.argv[1:], Authorization=json.loads(call("auth/authenticate", login))["token"]))
+"""
+# Opens five connections a second to the Services in its arguments until its input ends, and prints the failures.
+CONNECT = """
+import select, sys, urllib.request
+while not select.select([sys.stdin], [], [], 0.2)[0]:
+    for service in sys.argv[1:]:
+        try:
+            urllib.request.urlopen(f"http://{service}:2379/version", timeout=5).read()
+        except OSError as error:
+            print(service, error)
 """
 # The application has no label for the network policy, and is ready only once it can read its tenant.
 APPLICATION = """
@@ -78,6 +91,15 @@ def subchart(cluster: Cluster) -> None:
     say("== delete all pods")
     cluster.kubectl("delete", "pods", CONTROLLERS, "--now")
     expect_service()
+
+    say("== restart under new connections")
+    with subprocess.Popen([*cluster.command, "exec", "-i", "deployment/shop", "--", "python3", "-c", CONNECT, "kvorum",
+                           "prod-etcd"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as connecting:
+        old_pods = cluster.pod_ids()
+        cluster.kubectl("rollout", "restart", "statefulset/kvorum")
+        await_rollout(cluster, old_pods)
+        failures, _ = connecting.communicate()
+    assert connecting.returncode == 0 and not failures, failures
 
     say("== lose a volume")
     cluster.follow(MANUAL["Replace a lost disk"])

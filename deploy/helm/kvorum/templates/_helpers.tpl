@@ -107,6 +107,25 @@ neither the pod template nor the certificate.
 leases: {{ .maxLeases | default 100000 | int }}
 {{- end }}
 
+{{/* Returns the tenants that have their own Service as a JSON object, by the name of that Service. */}}
+{{- define "kvorum.tenantServices" -}}
+{{- $services := dict }}
+{{- $name := include "kvorum.name" . }}
+{{- range $key, $tenant := (.Values.etcd).tenants }}
+{{- with $tenant.serviceName }}
+{{- $service := tpl . $ }}
+{{- if not (regexMatch "^[a-z]([a-z0-9-]{0,61}[a-z0-9])?$" $service) }}
+{{- fail (printf "%q is not a valid name. Set the serviceName of tenant %s to at most 63 lowercase letters, digits and hyphens, with a letter first." $service $key) }}
+{{- end }}
+{{- if or (hasKey $services $service) (regexMatch (printf "^%s(-[0-9]|-controllers)?$" $name) $service) }}
+{{- fail (printf "The chart already has a Service named %s. Change the serviceName of tenant %s." $service $key) }}
+{{- end }}
+{{- $_ := set $services $service $tenant }}
+{{- end }}
+{{- end }}
+{{- toJson $services }}
+{{- end }}
+
 {{/* Returns a controller's resources as JSON. A full tenant needs 2.5 times its keys and 1.25 times its history. */}}
 {{- define "kvorum.resources" -}}
 {{- $resources := deepCopy (.Values.resources | default dict) }}

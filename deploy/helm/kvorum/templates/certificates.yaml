@@ -15,7 +15,7 @@ spec:
   privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}
   dnsNames:
     - localhost
-    {{- range prepend $pods $name }}
+    {{- range concat (list $name) $pods (include "kvorum.tenantServices" . | fromJson | keys | sortAlpha) }}
     - {{ . }}
     - {{ . }}.{{ $namespace }}
     - {{ . }}.{{ $namespace }}.svc

@@ -21,3 +21,9 @@
 {{- fail (printf "The default of networkPolicy.clients would close port 7400 to pods that reach it now. To keep them, add --set-json 'networkPolicy.clients=%s'. To use the default, add --set-json 'networkPolicy.clients=%s'." (toJson $lost) (toJson $peers)) }}
 {{- end }}
 {{- end }}
+{{- /* A StatefulSet mounts any claim that has the right name, and claims outlive their chart. */}}
+{{- $claim := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name) }}
+{{- $owner := dig "metadata" "labels" "app.kubernetes.io/name" $name $claim }}
+{{- if ne $owner $name }}
+{{- fail (printf "The claim data-%s-0 belongs to %s, and the controllers would mount it. Choose another nameOverride, and keep the old address with the tenant's serviceName." $name $owner) }}
+{{- end }}

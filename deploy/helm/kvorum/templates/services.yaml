@@ -42,3 +42,18 @@ spec:
     - {name: kafka, port: 9093}
     - {name: etcd, port: 2379}
 {{- end }}
+{{- range $service, $tenant := include "kvorum.tenantServices" . | fromJson }}
+---
+# Leads the clients of one tenant to any ready controller.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $service }}
+  namespace: {{ quote $.Release.Namespace }}
+  labels: {{- include "kvorum.labels" $ | nindent 4 }}
+spec:
+  selector:
+    {{- include "kvorum.selector" $ | nindent 4 }}
+  ports:
+    - {name: client, port: 2379, targetPort: etcd}
+{{- end }}
