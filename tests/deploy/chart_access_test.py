@@ -93,7 +93,8 @@ class ChartAccessTest(unittest.TestCase):
             self.assertEqual((clients(manifests), is_trusted(manifests)), (expected, not expected), values)
 
     def test_the_network_is_trusted_only_if_the_charts_pods_alone_pass(self):
-        for values, expected in ((explicit(ANYWHERE), [ANYWHERE]), (TLS | explicit(HERE), [HERE]), (explicit(), [])):
+        for values, expected in ((explicit(ANYWHERE), [ANYWHERE]), (TLS | explicit(HERE), [HERE]), (explicit(), []),
+                                 ({"networkPolicy": {"clients": None}}, [])):
             manifests = render(values)
             self.assertEqual((clients(manifests), is_trusted(manifests)), (expected, not expected), values)
         self.assertFalse(is_trusted(render({"networkPolicy": {"enabled": False, "clients": []}})))

@@ -24,8 +24,8 @@
 {{/* Returns networkPolicy.clients or its default, as JSON. */}}
 {{- define "kvorum.clientPeers" -}}
 {{- $labelled := dict "podSelector" (dict "matchLabels" (dict "kvorum-client" "true")) }}
-{{- if kindIs "slice" .Values.networkPolicy.clients }}
-{{- toJson .Values.networkPolicy.clients }}
+{{- if hasKey .Values.networkPolicy "clients" }}
+{{- .Values.networkPolicy.clients | default list | toJson }}
 {{- else if include "kvorum.exposesTenants" . -}}
 []
 {{- else if and .Values.tls.enabled (not (has (get (.Values.settings | default dict) "tls-mode") (list "allow" "prefer"))) }}

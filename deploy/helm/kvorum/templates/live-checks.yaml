@@ -1,6 +1,6 @@
 {{- /* Refuses values that would harm the live cluster. These checks render nothing, and find nothing under `helm template`. */}}
 {{- $name := include "kvorum.name" . }}
-{{- if and .Values.networkPolicy.enabled (not (kindIs "slice" .Values.networkPolicy.clients)) }}
+{{- if and .Values.networkPolicy.enabled (not (hasKey .Values.networkPolicy "clients")) }}
 {{- $peers := include "kvorum.clientPeers" . | fromJsonArray }}
 {{- $kept := include "kvorum.ownPeers" . | fromJsonArray }}
 {{- $kept = append $kept (dict "podSelector" (dict "matchLabels" (include "kvorum.selector" . | fromYaml))) }}
