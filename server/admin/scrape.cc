@@ -31,8 +31,7 @@ HttpEndpoint::Answer AnswerScrape(const ServerConfig& config, const rpc::Securit
             {"node_id", std::to_string(self.self().node_id())},
             {"generation", fmt::format("{:016x}", self.generation())}});
   AddProcess(page);
-  return {.content_type = "text/plain; version=0.0.4",
-          .body = page.ToText(config.metrics_old_names)};
+  return {.content_type = "text/plain; version=0.0.4", .body = page.ToText()};
 }
 
 HttpEndpoint::Answer AnswerScrapeOfWaiting(const ServerConfig& config,

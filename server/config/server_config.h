@@ -33,7 +33,6 @@ struct ServerConfig {
   std::optional<HostPort> http_listener = HostPort{"127.0.0.1", 7402};  // absent: none
   std::optional<bool> http_page;  // absent: unless callers need rights, which it does not ask for
   bool http_page_owners = false;
-  bool metrics_old_names = true;
 
   std::optional<HostPort> kafka_listener;    // absent: none
   std::optional<HostPort> kafka_advertised;  // absent: the listener or host name

@@ -119,6 +119,15 @@ constexpr Setting SwitchSetting(std::string_view name, std::string_view help) {
           .is_switch = true};
 }
 
+absl::Status RefuseOldMetricNames(const Setting& setting, std::string_view text,
+                                  ServerConfig& /*config*/) {
+  return ParseSwitch(text) == false
+             ? absl::OkStatus()
+             : RefuseValue(
+                   setting, text,
+                   "false. Use the metrics that start with kvorum_, and remove the setting");
+}
+
 template <std::string ServerConfig::* kMember>
 constexpr Setting TextSetting(std::string_view name, std::string_view help) {
   return {name, help, [](const ServerConfig& config) { return config.*kMember; },
@@ -346,8 +355,11 @@ constexpr auto kSettings = std::to_array<Setting>({
     SwitchSetting<&C::http_page_owners>(
         "http-page-owners",
         "Show exclusive topics and their owners in the web UI, even if authorization is on"),
-    SwitchSetting<&C::metrics_old_names>("metrics-old-names",
-                                         "Also export the metric names of earlier releases"),
+    {.name = "metrics-old-names",
+     .help = "Accepts only false, because all metrics now have the prefix kvorum_",
+     .get = [](const ServerConfig& /*config*/) -> std::string { return "false"; },
+     .set = RefuseOldMetricNames,
+     .is_switch = true},
     OptionalAddressSetting<&C::kafka_listener>(
         "kafka-listener", "Serve Apache Kafka brokers on this host:port; off: disabled"),
     OptionalAddressSetting<&C::kafka_advertised>(

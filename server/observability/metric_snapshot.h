@@ -30,8 +30,8 @@ class MetricSnapshot {
   // Makes the text include the metrics of kraft_metrics.h.
   void AddKraftNames(const KraftValues& values) { kraft_values_ = values; }
 
-  // Formats the values. `with_old_names` repeats them under the names of earlier releases.
-  std::string ToText(bool with_old_names) const;
+  // Formats the values for Prometheus.
+  std::string ToText() const;
 
  private:
   std::vector<prometheus::MetricFamily> families_;

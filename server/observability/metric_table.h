@@ -13,9 +13,7 @@ struct MetricInfo {
   prometheus::MetricType type;
   std::string_view labels;  // "method, code"
   std::string_view help;
-  std::string_view kafka;     // the equivalent Kafka metric, if any
-  std::string_view old_name;  // the name in earlier releases, if any
-  prometheus::MetricType old_type = type;
+  std::string_view kafka;  // the equivalent Kafka metric, if any
 };
 
 inline constexpr prometheus::MetricType kCounter = prometheus::MetricType::Counter;
@@ -23,7 +21,7 @@ inline constexpr prometheus::MetricType kGauge = prometheus::MetricType::Gauge;
 inline constexpr prometheus::MetricType kHistogram = prometheus::MetricType::Histogram;
 
 // Every metric of this program: the only place that names them. docs/reference/metrics.md is
-// generated from it. A released name stays: after a rename, the row keeps it as the old name.
+// generated from it. A released name must not change.
 inline constexpr auto kMetrics = std::to_array<MetricInfo>({
     // --- the health model, on the active controller ---
     {"kvorum_health_state", kGauge, "area, state",
@@ -37,32 +35,27 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
      ""},
 
     // --- leadership and quorum ---
-    {"kvorum_controller_active", kGauge, "", "1 on the active controller", "ActiveControllerCount",
-     "controller_active"},
+    {"kvorum_controller_active", kGauge, "", "1 on the active controller", "ActiveControllerCount"},
     {"kvorum_raft_failures_tolerated", kGauge, "",
      "Additional voters that can become unreachable without stopping writes; on the leader", ""},
-    {"kvorum_raft_voters", kGauge, "", "Size of the voter set", "number-of-voters",
-     "raft_number_of_voters"},
+    {"kvorum_raft_voters", kGauge, "", "Size of the voter set", "number-of-voters"},
     {"kvorum_raft_observers", kGauge, "", "Non-voters that fetch the log; on the leader",
      "number-of-observers"},
     {"kvorum_raft_state", kGauge, "state", "1 for the role that this node has", "current-state"},
-    {"kvorum_raft_epoch", kGauge, "", "Epoch of the quorum", "current-epoch", "raft_current_epoch"},
-    {"kvorum_raft_leader_id", kGauge, "", "Node id of the leader; -1: unknown", "current-leader",
-     "raft_current_leader"},
+    {"kvorum_raft_epoch", kGauge, "", "Epoch of the quorum", "current-epoch"},
+    {"kvorum_raft_leader_id", kGauge, "", "Node id of the leader; -1: unknown", "current-leader"},
     {"kvorum_leader_changes_total", kCounter, "", "Leader elections that this node has seen",
      "NewActiveControllersCount"},
     {"kvorum_election_duration_seconds", kHistogram, "",
      "Time from losing a leader until the next is elected", "election-latency"},
-    {"kvorum_raft_events_total", kCounter, "kind", "Raft events, by kind", "", "raft_events_total"},
+    {"kvorum_raft_events_total", kCounter, "kind", "Raft events, by kind", ""},
 
     // --- the log ---
     {"kvorum_raft_high_watermark", kGauge, "", "Committed end of the log; -1: unknown",
-     "high-watermark", "raft_high_watermark"},
-    {"kvorum_raft_log_end_offset", kGauge, "", "End of the log", "log-end-offset",
-     "raft_log_end_offset"},
-    {"kvorum_raft_log_start_offset", kGauge, "", "Start of the log", "", "raft_log_start_offset"},
-    {"kvorum_raft_durable_end_offset", kGauge, "", "End of the log that is synced to disk", "",
-     "raft_durable_end_offset"},
+     "high-watermark"},
+    {"kvorum_raft_log_end_offset", kGauge, "", "End of the log", "log-end-offset"},
+    {"kvorum_raft_log_start_offset", kGauge, "", "Start of the log", ""},
+    {"kvorum_raft_durable_end_offset", kGauge, "", "End of the log that is synced to disk", ""},
     {"kvorum_follower_lag_records", kGauge, "node_id",
      "Records by which a replica trails the leader's durable log; on the leader", ""},
     {"kvorum_follower_fetch_age_seconds", kGauge, "node_id",
@@ -96,7 +89,7 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
 
     // --- requests ---
     {"kvorum_requests_total", kCounter, "method, code",
-     "Client requests answered, by method and status code", "", "requests_total"},
+     "Client requests answered, by method and status code", ""},
     {"kvorum_request_seconds_total", kCounter, "method",
      "Total time spent on requests, excluding long-lived calls", ""},
     {"kvorum_request_duration_seconds", kHistogram, "class",
@@ -130,7 +123,7 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
     {"kvorum_authorization_refused_total", kCounter, "method",
      "Requests or request items for which the caller lacks permission, including those allowed by "
      "authorization = \"log\"",
-     "", "authorization_refused_total"},
+     ""},
 
     // --- brokers, on the active controller ---
     {"kvorum_brokers", kGauge, "state", "Registered brokers",
@@ -218,7 +211,7 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
 
     // --- the metadata and its streams ---
     {"kvorum_metadata_applied_offset", kGauge, "", "End of the metadata applied here",
-     "LastAppliedRecordOffset", "metadata_last_applied_offset"},
+     "LastAppliedRecordOffset"},
     {"kvorum_metadata_applied_lag_seconds", kGauge, "",
      "Age of the last record that this node has applied", "LastAppliedRecordLagMs"},
     {"kvorum_metadata_version", kGauge, "", "Level of metadata.version in effect",
@@ -226,35 +219,31 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
     {"kvorum_metadata_propagation_seconds", kHistogram, "",
      "Time from a commit until every active broker has acknowledged it; sampled, on the active "
      "controller",
-     "", "metadata_propagation_seconds"},
-    {"kvorum_stream_subscribers", kGauge, "", "Open metadata streams", "", "stream_subscribers"},
+     ""},
+    {"kvorum_stream_subscribers", kGauge, "", "Open metadata streams", ""},
     {"kvorum_stream_max_lag_records", kGauge, "",
-     "Committed offsets not yet sent to the subscriber that is furthest behind", "",
-     "stream_subscriber_max_lag"},
+     "Committed offsets not yet sent to the subscriber that is furthest behind", ""},
     {"kvorum_stream_slow_endings_total", kCounter, "",
-     "Streams ended because their subscriber was too slow", "", "stream_slow_endings", kGauge},
-    {"kvorum_stream_tail_bytes", kGauge, "", "Committed updates kept for subscribers", "",
-     "stream_tail_bytes"},
+     "Streams ended because their subscriber was too slow", ""},
+    {"kvorum_stream_tail_bytes", kGauge, "", "Committed updates kept for subscribers", ""},
 
     // --- connections ---
-    {"kvorum_security_open", kGauge, "", "1: connections without TLS are accepted", "",
-     "security_open"},
+    {"kvorum_security_open", kGauge, "", "1: connections without TLS are accepted", ""},
     {"kvorum_tls_files_valid", kGauge, "",
-     "0 if the certificate files are invalid; the log has the reason", "", "tls_files_valid"},
+     "0 if the certificate files are invalid; the log has the reason", ""},
     {"kvorum_tls_certificate_expiry_seconds", kGauge, "listener, of",
      "Time until the first expiry among the node's certificate (of=own), its intermediate "
      "certificates (intermediate), the trusted CAs (ca), the revocation lists (crl), and the "
      "chains of connected clients (client)",
-     "", "tls_certificate_expiry_seconds"},
+     ""},
     {"kvorum_tls_certificate_lifetime_seconds", kGauge, "listener, of",
      "Total validity period (notAfter minus notBefore) of the certificate whose expiry is reported "
      "with the same labels",
-     "", ""},
+     ""},
     {"kvorum_tls_handshake_failures_total", kCounter, "",
-     "Failed TLS handshakes, incoming and outgoing", "", "tls_handshake_failures_total"},
+     "Failed TLS handshakes, incoming and outgoing", ""},
     {"kvorum_plaintext_connections_total", kCounter, "listener",
-     "Incoming connections without TLS; tls-mode = \"require\" refuses them", "",
-     "plaintext_connections_total"},
+     "Incoming connections without TLS; tls-mode = \"require\" refuses them", ""},
 
     // --- the process; the last six have the standard Prometheus names ---
     {"kvorum_build_info", kGauge, "version", "Always 1; the label has the running version", ""},
@@ -266,14 +255,6 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
     {"process_start_time_seconds", kGauge, "", "Unix time at which the process started", ""},
     {"process_open_fds", kGauge, "", "Open descriptors", ""},
     {"process_max_fds", kGauge, "", "Maximum number of open descriptors", ""},
-
-    // --- old metrics whose values differ from those of their replacements ---
-    // Reports only the current role, and gives an observer the role of a voter.
-    {"raft_current_state", kGauge, "state", "Old form of kvorum_raft_state", "",
-     "raft_current_state"},
-    // Covers all brokers.
-    {"broker_metadata_lag", kGauge, "broker", "Old form of kvorum_broker_lag_records", "",
-     "broker_metadata_lag"},
 });
 
 // Names a row of the table. A name that is not in it does not compile.

@@ -134,7 +134,6 @@ void AddRaft(const raft::RaftDescription& raft, MetricSnapshot& page) {
   const bool takes_part = raft.is_voter || raft.role == raft::Role::kLeader;
   page.AddStates("kvorum_raft_state", kRaftStates,
                  takes_part ? raft::RoleName(raft.role) : "observer");
-  page.Add("raft_current_state", 1, {{"state", std::string(raft::RoleName(raft.role))}});
   page.Add("kvorum_raft_epoch", raft.epoch.value());
   page.Add("kvorum_raft_leader_id",
            raft.heard_leader_id.has_value() ? raft.heard_leader_id->value() : -1);
@@ -211,9 +210,6 @@ void AddBrokers(ControllerMetrics numbers, MetricSnapshot& page) {
   const auto id_of = [](BrokerId broker) {
     return MetricSnapshot::Labels{{"broker", std::to_string(broker.value())}};
   };
-  for (const auto& [broker, lag] : numbers.broker_lags) {
-    page.Add("broker_metadata_lag", ToDouble(lag), id_of(broker));
-  }
   std::stable_sort(numbers.broker_lags.begin(), numbers.broker_lags.end(),
                    [](const auto& a, const auto& b) { return a.second > b.second; });
   const size_t shown = std::min(numbers.broker_lags.size(), kMaxBrokersShown);

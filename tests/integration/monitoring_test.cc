@@ -85,14 +85,5 @@ TEST(MonitoringTest, WhoWaitsTellsOfItsCertificatesAndOfWhomItRefused) {
                               "of=\"own\"} ")));
 }
 
-TEST(MonitoringTest, EarlierNamesCanBeTurnedOff) {
-  Cluster cluster({.controllers = 1, .run_flags = {"--metrics-old-names=false"}});
-  cluster.StartAll();
-  ASSERT_GE(cluster.WaitForLeader(), 0);
-  const std::string page = Scrape(cluster, 0);
-  EXPECT_THAT(page, HasSubstr("\nkvorum_raft_high_watermark "));
-  EXPECT_THAT(page, Not(HasSubstr("\nraft_high_watermark ")));
-}
-
 }  // namespace
 }  // namespace kvorum::testing

@@ -269,8 +269,8 @@ TEST(OperationsTest, HttpTellsReadinessLivenessAndMetrics) {
     EXPECT_TRUE(Contains(get("/livez").output, "\n200"));
     EXPECT_TRUE(Contains(get("/nothing").output, "\n404"));
     const std::string metrics = get("/metrics").output;
-    EXPECT_THAT(metrics, HasSubstr("\nraft_high_watermark "));
-    EXPECT_THAT(metrics, HasSubstr("\nraft_current_epoch "));
+    EXPECT_THAT(metrics, HasSubstr("\nkvorum_raft_high_watermark "));
+    EXPECT_THAT(metrics, HasSubstr("\nkvorum_raft_epoch "));
   }
 }
 

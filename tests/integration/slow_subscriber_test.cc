@@ -122,7 +122,7 @@ TEST_F(SlowSubscriberTest, OneThatTakesNothingIsToldWhereToGoOnAndOthersDoNotNot
   StreamReader lively(cluster_->endpoint(0));
   PutMuch("a");
   EXPECT_TRUE(lively.AwaitOffset(End()));
-  ASSERT_TRUE(AwaitMetric("stream_slow_endings", 1));
+  ASSERT_TRUE(AwaitMetric("kvorum_stream_slow_endings_total", 1));
   ExpectToldAndResumable(slow);
   EXPECT_EQ(lively.streams(), 1);
   EXPECT_THAT(lively.Snapshot().problems(), IsEmpty());
@@ -133,7 +133,7 @@ TEST_F(SlowSubscriberTest, OneThatIsTooFarBehindIsToldAndComesBackWithASnapshot)
   ReluctantReader slow(cluster_->endpoint(0), v1::SubscribeRequest());
   ASSERT_TRUE(slow.ReadOne());
   PutMuch("a");
-  ASSERT_TRUE(AwaitMetric("stream_slow_endings", 1));
+  ASSERT_TRUE(AwaitMetric("kvorum_stream_slow_endings_total", 1));
   ExpectToldAndResumable(slow);
   PutMuch("b");
   v1::SubscribeRequest request;
@@ -164,9 +164,9 @@ TEST_F(SlowSubscriberTest, OneWhoseHostIsGoneIsForgotten) {
   ASSERT_NO_FATAL_FAILURE(Begin({"--stream-stall-timeout-ms", "600000"}));
   Process watcher({Cluster::BinaryPath("kvorumctl"), "--endpoints", cluster_->endpoint(0), "watch"},
                   cluster_->path() + "/watch.log");
-  ASSERT_TRUE(AwaitMetric("stream_subscribers", 1));
+  ASSERT_TRUE(AwaitMetric("kvorum_stream_subscribers", 1));
   watcher.Signal(SIGSTOP);
-  EXPECT_TRUE(AwaitMetric("stream_subscribers", 0, seconds(40)));
+  EXPECT_TRUE(AwaitMetric("kvorum_stream_subscribers", 0, seconds(40)));
 }
 
 }  // namespace

@@ -116,7 +116,7 @@ TEST_F(TlsTest, WhereItIsRequiredNobodyComesInPlaintext) {
     EXPECT_EQ(quorum->security().principal(), "User:alice");
     EXPECT_EQ(quorum->security().problem(), "");
     EXPECT_GT(quorum->security().certificate_expiry_ms(), 0);
-    EXPECT_THAT(Page(i, "metrics"), HasSubstr("\nsecurity_open 0"));
+    EXPECT_THAT(Page(i, "metrics"), HasSubstr("\nkvorum_security_open 0"));
   }
 }
 

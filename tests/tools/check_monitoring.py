@@ -86,7 +86,7 @@ def labels_of_pages(pages: list[str]) -> Labels:
 
 
 def labels_of_table() -> Labels:
-    """Returns the daemon's metrics without their old names, which neither rules nor panels use."""
+    """Returns the daemon's metrics with their labels."""
     labels: Labels = {}
     table = METRIC_TABLE.read_text(encoding="utf-8")
     for name, kind, names in re.findall(r'\{"((?:kvorum|process)_\w+)",\s*(\w+),\s*"([^"]*)"', table):
@@ -112,7 +112,7 @@ def check_names(exprs: list[str], known: Labels) -> Iterator[str]:
 
 
 def check_pages(pages: list[str]) -> Iterator[str]:
-    """Checks that all released metrics are served. Only old names may break Prometheus's conventions."""
+    """Checks that all released metrics are served, and follow Prometheus's conventions."""
     types = dict(re.findall(r"^# TYPE (\w+) (\w+)$", "\n".join(pages), re.MULTILINE))
     served = labels_of_pages(pages)
     for name, kind, labels in released():

@@ -25,15 +25,15 @@ TEST(MetricsTest, ShowsHowLongCommitsTakeToEveryBroker) {
   metrics.ObservePropagation(milliseconds(30));
   metrics.ObservePropagation(milliseconds(40));
   metrics.ObservePropagation(seconds(100));
-  EXPECT_THAT(PageOf(metrics, /*with_old_names=*/true),
-              AllOf(HasSubstr("\n# TYPE metadata_propagation_seconds histogram\n"),
-                    HasSubstr("\nmetadata_propagation_seconds_count 4\n"),
-                    HasSubstr("\nmetadata_propagation_seconds_sum 100.0705\n"),
-                    HasSubstr("\nmetadata_propagation_seconds_bucket{le=\"0.001\"} 1\n"),
-                    HasSubstr("\nmetadata_propagation_seconds_bucket{le=\"0.025\"} 1\n"),
-                    HasSubstr("\nmetadata_propagation_seconds_bucket{le=\"0.05\"} 3\n"),
-                    HasSubstr("\nmetadata_propagation_seconds_bucket{le=\"60\"} 3\n"),
-                    HasSubstr("\nmetadata_propagation_seconds_bucket{le=\"+Inf\"} 4\n")));
+  EXPECT_THAT(PageOf(metrics),
+              AllOf(HasSubstr("\n# TYPE kvorum_metadata_propagation_seconds histogram\n"),
+                    HasSubstr("\nkvorum_metadata_propagation_seconds_count 4\n"),
+                    HasSubstr("\nkvorum_metadata_propagation_seconds_sum 100.0705\n"),
+                    HasSubstr("\nkvorum_metadata_propagation_seconds_bucket{le=\"0.001\"} 1\n"),
+                    HasSubstr("\nkvorum_metadata_propagation_seconds_bucket{le=\"0.025\"} 1\n"),
+                    HasSubstr("\nkvorum_metadata_propagation_seconds_bucket{le=\"0.05\"} 3\n"),
+                    HasSubstr("\nkvorum_metadata_propagation_seconds_bucket{le=\"60\"} 3\n"),
+                    HasSubstr("\nkvorum_metadata_propagation_seconds_bucket{le=\"+Inf\"} 4\n")));
 }
 
 TEST(MetricsTest, CountsRepliesByMethodAndCode) {
@@ -73,14 +73,6 @@ TEST(MetricsTest, CountsElectionsAndTimesThoseThatItSees) {
   metrics.NoteLeadership(at(150), {.epoch = Epoch(5), .leader_id = NodeId(1)});
   EXPECT_THAT(PageOf(metrics), AllOf(HasSubstr("\nkvorum_leader_changes_total 1\n"),
                                      HasSubstr("\nkvorum_election_duration_seconds_sum 0.05\n")));
-}
-
-TEST(MetricsTest, OldNamesAreLeftOutWhereNobodyWantsThem) {
-  Metrics metrics;
-  metrics.OnAnswered(kPut);
-  EXPECT_THAT(PageOf(metrics, /*with_old_names=*/true),
-              HasSubstr("\nrequests_total{code=\"OK\",method=\"Put\"} 1\n"));
-  EXPECT_THAT(PageOf(metrics), Not(HasSubstr("\nrequests_total")));
 }
 
 }  // namespace

@@ -7,10 +7,10 @@
 namespace kvorum {
 
 // Returns the page that a scrape of `metrics` would get.
-inline std::string PageOf(const Metrics& metrics, bool with_old_names = false) {
+inline std::string PageOf(const Metrics& metrics) {
   MetricSnapshot page;
   metrics.AddTo(page);
-  return page.ToText(with_old_names);
+  return page.ToText();
 }
 
 }  // namespace kvorum
