@@ -54,14 +54,10 @@ template <typename Value>
 void AddDataDir(CLI::App& command, Value& data_dir, const std::string& help) {
   CLI::Option* option = command.add_option("--data-dir", data_dir, help);
   option->required()->allow_extra_args(false)->transform([](const std::string& text) {
-    std::vector<std::string> warnings;
     const absl::StatusOr<std::string> path =
-        ChooseDataDir(ReadDataDir("--data-dir", text), HoldsNode, warnings);
+        ChooseDataDir(ReadDataDir("--data-dir", text), HoldsNode);
     if (!path.ok()) {
       throw CLI::ValidationError(std::string(path.status().message()));
-    }
-    for (const std::string& warning : warnings) {
-      PrintError(warning);
     }
     // Kafka's metadata directory holds the data directory.
     const std::string inner = *path + "/kvorum";

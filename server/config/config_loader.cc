@@ -25,9 +25,6 @@ constexpr std::string_view kPrefix = "KVORUM_";
 constexpr char kFileVariable[] = "KVORUM_CONFIG";
 
 std::string DidYouMean(std::string_view name) {
-  if (const size_t dot = name.rfind('.'); dot != std::string_view::npos) {
-    return fmt::format("; sections are not supported: remove [{}]", name.substr(0, dot));
-  }
   const std::string_view nearest = NearestSetting(name);
   return nearest.empty() ? "; `kvorumd config` lists all keys"
                          : fmt::format("; did you mean {}?", nearest);
@@ -49,7 +46,7 @@ class Merger {
     KVORUM_RETURN_IF_ERROR(ApplyFlags());
     if (data_dir_.has_value()) {
       KVORUM_ASSIGN_OR_RETURN(const std::string path,
-                              ChooseDataDir(*data_dir_, inputs_.is_formatted, loaded_.warnings));
+                              ChooseDataDir(*data_dir_, inputs_.is_formatted));
       const Setting& setting = *FindSetting(kDataDir);
       KVORUM_RETURN_IF_ERROR(
           Prefixed(data_dir_->where, setting.set(setting, path, loaded_.config)));
@@ -64,11 +61,7 @@ class Merger {
     if (!text.value.has_value()) {
       return InvalidRequest(fmt::format("{}: {}", inputs_.file_name, text.why));
     }
-    const SettingsFile file = ParseSettingsFile(WithUnixLineEnds(*text.value));
-    for (const std::string& warning : file.warnings) {
-      loaded_.warnings.push_back(fmt::format("{}: {}", inputs_.file_name, warning));
-    }
-    for (const FileSetting& item : file.settings) {
+    for (const FileSetting& item : ParseSettingsFile(WithUnixLineEnds(*text.value))) {
       KVORUM_RETURN_IF_ERROR(
           Prefixed(fmt::format("{}: line {}", inputs_.file_name, item.line), ApplyLine(item)));
     }
@@ -78,21 +71,20 @@ class Merger {
   absl::Status ApplyLine(const FileSetting& item) {
     const Setting* setting = FindSetting(item.name);
     const bool is_data_dir = setting != nullptr && setting->name == kDataDir;
-    if (!item.fault.empty() && !is_data_dir) {
-      return InvalidRequest(item.fault);
+    if (!item.fault.empty()) {
+      const std::string former = is_data_dir ? FormerReading(inputs_.file_text, kDataDir) : "";
+      return InvalidRequest(item.fault + WhereFormerDataIs(former, inputs_.is_formatted));
     }
     if (setting == nullptr) {
       return InvalidRequest(fmt::format("unknown key \"{}\"{}", item.name, DidYouMean(item.name)));
     }
-    if (loaded_.sources.contains(item.name) ||
-        (item.values.size() != 1 && !setting->is_list && item.fault.empty())) {
-      return InvalidRequest(fmt::format("{} must be given once, with one value", item.name));
+    if (item.values.size() != 1 && !setting->is_list) {
+      return InvalidRequest(fmt::format("{} must have one value", item.name));
     }
     loaded_.sources[item.name] = ConfigSource::kFile;
     if (is_data_dir) {
       data_dir_ = {.where = fmt::format("{}: line {}", inputs_.file_name, item.line),
-                   .path = item.values.empty() ? "" : item.values[0],
-                   .fault = item.fault,
+                   .path = item.values[0],
                    .former = FormerReading(inputs_.file_text, kDataDir)};
       return absl::OkStatus();
     }

@@ -22,31 +22,29 @@ DataDirText ReadDataDir(std::string where, std::string_view text) {
           .former = std::string(text)};
 }
 
-absl::StatusOr<std::string> ChooseDataDir(const DataDirText& text, const IsFormatted& is_formatted,
-                                          std::vector<std::string>& warnings) {
-  const bool is_read_otherwise = !text.fault.empty() || text.former != text.path;
-  const bool has_former = !text.former.empty() && is_read_otherwise && is_formatted != nullptr &&
-                          is_formatted(text.former);
-  if (!has_former) {
-    return text.fault.empty() ? absl::StatusOr<std::string>(text.path)
-                              : InvalidRequest(fmt::format("{}: {}", text.where, text.fault));
+std::string WhereFormerDataIs(const std::string& former, const IsFormatted& is_formatted) {
+  if (former.empty() || is_formatted == nullptr || !is_formatted(former)) {
+    return "";
+  }
+  return fmt::format(
+      ". Earlier releases read data-dir as \"{}\", which holds a node's data. Name exactly that "
+      "path, or move the directory to the intended one",
+      former);
+}
+
+absl::StatusOr<std::string> ChooseDataDir(const DataDirText& text,
+                                          const IsFormatted& is_formatted) {
+  const std::string former_data = WhereFormerDataIs(text.former, is_formatted);
+  if (!text.fault.empty()) {
+    return InvalidRequest(fmt::format("{}: {}{}", text.where, text.fault, former_data));
   }
   std::error_code error;
-  if (text.fault.empty() && is_formatted(text.path)) {
-    if (std::filesystem::equivalent(text.path, text.former, error)) {
-      return text.path;
-    }
-    return InvalidRequest(
-        fmt::format("{}: data-dir is \"{}\"; earlier releases read it as \"{}\", and both hold a "
-                    "node's data. Move away the one that does not belong to this node",
-                    text.where, text.path, text.former));
+  if (former_data.empty() || text.former == text.path ||
+      std::filesystem::equivalent(text.path, text.former, error)) {
+    return text.path;
   }
-  warnings.push_back(
-      fmt::format("{}: this node's data is in \"{}\", which is how earlier releases read data-dir, "
-                  "and the node continues to use it. Stop the node, move that directory to the "
-                  "intended place, and write its path in plain quotes",
-                  text.where, text.former));
-  return text.former;
+  return InvalidRequest(
+      fmt::format("{}: data-dir is \"{}\"{}", text.where, text.path, former_data));
 }
 
 }  // namespace kvorum

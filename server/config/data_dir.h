@@ -3,7 +3,6 @@
 #include <functional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "absl/status/statusor.h"
 
@@ -23,10 +22,12 @@ struct DataDirText {
 // Parses the value of a variable or flag, which can include quotes and a carriage return.
 DataDirText ReadDataDir(std::string where, std::string_view text);
 
-// Returns the path to use. Earlier releases read some texts as a different path. If only that
-// former path is formatted, it is returned with a warning. If both are, returns an error that names
-// both. A null `is_formatted` means that neither is.
-absl::StatusOr<std::string> ChooseDataDir(const DataDirText& text, const IsFormatted& is_formatted,
-                                          std::vector<std::string>& warnings);
+// Returns the path to use. Earlier releases read some texts as a different path. If that former
+// path is formatted, returns an error that names it, so that the node never starts without its
+// data. A null `is_formatted` means that no path is.
+absl::StatusOr<std::string> ChooseDataDir(const DataDirText& text, const IsFormatted& is_formatted);
+
+// Returns the end of an error message if the path `former` is formatted, or else an empty string.
+std::string WhereFormerDataIs(const std::string& former, const IsFormatted& is_formatted);
 
 }  // namespace kvorum

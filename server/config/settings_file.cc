@@ -30,15 +30,24 @@
 #include <vector>
 
 #include "client/common/text/value_parser.h"
-#include "server/config/settings.h"
 
 namespace kvorum {
 namespace {
 
-constexpr std::string_view kDefaultSection = "default";  // ignored silently, as in earlier releases
 // toml++ creates a nested table for each dot of a name and frees them recursively, so tens of
 // thousands of dots overflow the stack.
 constexpr ptrdiff_t kMostDots = 4'000;
+
+// Returns the lines without surrounding white space. The result is never empty.
+std::vector<std::string_view> TrimmedLines(std::string_view text) {
+  std::vector<std::string_view> lines;
+  for (size_t start = 0; start <= text.size();) {
+    const size_t end = std::min(text.find('\n', start), text.size());
+    lines.push_back(Trim(text.substr(start, end - start)));
+    start = end + 1;
+  }
+  return lines;
+}
 
 // Returns the text between '=' and a comment, assuming that neither is inside quotes.
 std::string_view PlainValue(std::string_view line) {
@@ -46,191 +55,39 @@ std::string_view PlainValue(std::string_view line) {
   return Trim(line.substr(equals + 1, line.find('#', equals) - equals - 1));
 }
 
-std::string_view WithoutComma(std::string_view value) {
-  return Trim(value.substr(0, value.size() - (value.ends_with(',') ? 1 : 0)));
+FileSetting FaultOf(const toml::parse_error& error, const std::vector<std::string_view>& lines) {
+  const size_t number = std::clamp<size_t>(error.source().begin.line, 1, lines.size());
+  const std::string_view line = lines[number - 1];
+  FileSetting setting{.name = std::string(Unquote(line.substr(0, line.find('=')))),
+                      .line = static_cast<int>(number),
+                      .fault = std::string(error.description())};
+  if (line.starts_with(';')) {
+    setting.fault = "a comment begins with '#', not with ';'";
+  } else if (line.find('=') != std::string_view::npos && !toml::parse(line) &&
+             line.find_first_of("\"'[{") == std::string_view::npos && !HasOpenQuote(line)) {
+    setting.fault +=
+        fmt::format("; write a text in quotes, as in {} = \"{}\"", setting.name, PlainValue(line));
+  }
+  return setting;
 }
 
-// Returns the contents of a one-element array, or `value` if it has no brackets.
-std::string_view WithoutBrackets(std::string_view value) {
-  const bool is_array = value.size() > 1 && value.front() == '[' && value.back() == ']';
-  return is_array ? Trim(value.substr(1, value.size() - 2)) : value;
+FileSetting SettingOf(std::string_view name, const toml::node& node,
+                      const std::vector<std::string_view>& lines) {
+  const size_t number = std::clamp<size_t>(node.source().begin.line, 1, lines.size());
+  FileSetting setting{.name = std::string(name), .line = static_cast<int>(number)};
+  if (node.is_table()) {
+    setting.fault = fmt::format("sections are not supported: remove [{}]", name);
+  } else if (const toml::array* array = node.as_array(); array != nullptr) {
+    array->for_each(
+        [&setting](const toml::value<std::string>& item) { setting.values.push_back(item.get()); });
+    setting.fault = setting.values.size() == array->size() ? "" : "write each item in quotes";
+  } else if (const toml::value<std::string>* text = node.as_string(); text != nullptr) {
+    setting.values = {text->get()};
+  } else {  // as it was written, because 2024-01-01 may be a name
+    setting.values = {std::string(PlainValue(lines[number - 1]))};
+  }
+  return setting;
 }
-
-// Returns why `value` is not valid as an unquoted value either, or an empty string if it is valid.
-// `error` is the TOML error for its line.
-std::string WhyNotPlain(std::string_view name, std::string_view line, std::string_view value,
-                        const toml::parse_error& error) {
-  if (line.find('=') == std::string_view::npos) {
-    return fmt::format("\"{}\" has no value; write key = \"value\"", line);
-  }
-  const Setting* setting = FindSetting(name);
-  const bool is_list = setting != nullptr && setting->is_list;
-  if (!is_list && HasOpenQuote(value)) {
-    return fmt::format("{}: a quote is not closed, is a typographic one, or something follows it",
-                       value);
-  }
-  if (!is_list && (value.starts_with('"') || value.starts_with('\''))) {
-    return std::string(error.description());
-  }
-  const size_t hash = std::min(line.find('#'), line.size());
-  if (name == kDataDir && hash + 1 < line.size() && Trim(line.substr(0, hash)).size() == hash &&
-      line[hash + 1] != ' ') {
-    return "'#' may belong to the path or begin a comment: write the path in quotes";
-  }
-  const bool is_odd = value.starts_with('[') || value.starts_with('{') || value.ends_with(';') ||
-                      (!is_list && value.find_first_of(" \t,") != std::string_view::npos);
-  return is_odd ? fmt::format("{} is not a valid value; write it in quotes", value) : "";
-}
-
-// Collects the settings of a file that mixes valid TOML with lines in the older syntax.
-class FileReader {
- public:
-  explicit FileReader(std::string_view text) : text_(text) {
-    for (size_t start = 0; start < text.size(); start = text.find('\n', start) + 1) {
-      starts_.push_back(start);
-      if (text.find('\n', start) == std::string_view::npos) {
-        break;
-      }
-    }
-  }
-
-  SettingsFile Read() && {
-    if (CountDots() > kMostDots) {
-      AddFault("", fmt::format("this is not a settings file: it has more than {} dots", kMostDots));
-      return std::move(file_);
-    }
-    while (first_ < starts_.size()) {
-      const toml::parse_result all = toml::parse(Lines(first_, starts_.size()));
-      if (all) {
-        Take(all.table(), "");
-        break;
-      }
-      const size_t bad = std::min<size_t>(
-          first_ + std::max(1u, all.error().source().begin.line) - 1, starts_.size() - 1);
-      const size_t begin = BeginOfStatement(bad);
-      if (const toml::parse_result before = toml::parse(Lines(first_, begin)); before) {
-        Take(before.table(), "");
-      }
-      first_ = begin;
-      if (begin != bad) {  // an unterminated array or string makes the rest unreadable
-        AddFault("",
-                 fmt::format(
-                     "the value that starts here is not terminated, or has an error on line {}: {}",
-                     bad + 1, all.error().description()));
-        break;
-      }
-      TakeLine(all.error());
-      ++first_;
-    }
-    std::stable_sort(file_.settings.begin(), file_.settings.end(),
-                     [](const FileSetting& a, const FileSetting& b) { return a.line < b.line; });
-    return std::move(file_);
-  }
-
- private:
-  std::string_view Lines(size_t begin, size_t end) const {
-    const size_t end_byte = end < starts_.size() ? starts_[end] : text_.size();
-    return text_.substr(starts_[begin], end_byte - starts_[begin]);
-  }
-  // Counts the dots in names, strings and numbers, but not in comments.
-  ptrdiff_t CountDots() const {
-    ptrdiff_t dots = 0;
-    for (size_t i = 0; i < starts_.size(); ++i) {
-      const std::string_view line = Line(i);
-      dots += line.starts_with('#') ? 0 : std::count(line.begin(), line.end(), '.');
-    }
-    return dots;
-  }
-
-  // Returns the line without surrounding white space.
-  std::string_view Line(size_t index) const { return Trim(Lines(index, index + 1)); }
-
-  // Returns the first line of the statement that has an error on line `bad`.
-  size_t BeginOfStatement(size_t bad) const {
-    constexpr size_t kMostLines = 100;  // each costs a parse
-    size_t begin = bad;
-    while (begin > first_ && bad - begin < kMostLines && !toml::parse(Lines(first_, begin))) {
-      --begin;
-    }
-    return begin;
-  }
-
-  // Returns the line index of a node in the piece that begins at `first_`.
-  size_t IndexOf(const toml::node& node) const { return first_ + node.source().begin.line - 1; }
-
-  void Warn(std::string_view what) {
-    file_.warnings.push_back(fmt::format("line {}: {}", first_ + 1, what));
-  }
-  void AddFault(std::string name, std::string fault) {
-    file_.settings.push_back({.name = std::move(name),
-                              .values = {},
-                              .line = static_cast<int>(first_ + 1),
-                              .fault = std::move(fault)});
-  }
-
-  void Take(const toml::table& table, const std::string& section) {
-    for (const auto& [key, node] : table) {
-      const std::string name = section + std::string(key.str());
-      const toml::table* inner = node.as_table();
-      const bool is_default = inner != nullptr && IsSameWord(name, kDefaultSection);
-      if (is_default || (inner != nullptr && !inner->empty())) {
-        Take(*inner, is_default ? "" : name + ".");
-        continue;
-      }
-      FileSetting setting{
-          .name = name, .values = {}, .line = static_cast<int>(IndexOf(node) + 1), .fault = ""};
-      if (const toml::array* array = node.as_array(); array != nullptr) {
-        array->for_each([&setting](const toml::value<std::string>& item) {
-          setting.values.push_back(item.get());
-        });
-        if (setting.values.size() != array->size()) {
-          setting.values = {std::string(WithoutBrackets(PlainValue(Line(IndexOf(node)))))};
-        }
-      } else if (const toml::value<std::string>* text = node.as_string(); text != nullptr) {
-        setting.values = {text->get()};
-      } else if (inner == nullptr) {  // as it was written: 010 and 2024-01-01 may be names
-        setting.values = {std::string(PlainValue(Line(IndexOf(node))))};
-      }
-      file_.settings.push_back(std::move(setting));
-    }
-  }
-
-  // Handles the line at `first_`, which toml++ rejected, possibly only because of earlier lines.
-  void TakeLine(const toml::parse_error& error) {
-    const std::string_view line = Line(first_);
-    if (line.starts_with(';')) {
-      return Warn("a comment begins with '#', not with ';'");
-    }
-    if (const toml::parse_result alone = toml::parse(line); alone) {
-      return Take(alone.table(), "");
-    }
-    std::string name(Unquote(line.substr(0, line.find('='))));
-    const std::string value(WithoutBrackets(WithoutComma(PlainValue(line))));
-    const std::string_view with_comment =
-        line.substr(std::min(line.find('='), line.size() - 1) + 1);
-    for (const std::string_view quoted :
-         {std::string_view(value), WithoutComma(Trim(with_comment))}) {
-      const toml::parse_result alone = toml::parse(fmt::format("\"{}\" = {}", name, quoted));
-      if (alone && (quoted.starts_with('"') || quoted.starts_with('\''))) {
-        Warn("remove the comma or no-break space beside the value");
-        return Take(alone.table(), "");
-      }
-    }
-    if (std::string fault = WhyNotPlain(name, line, value, error); !fault.empty()) {
-      return AddFault(std::move(name), std::move(fault));
-    }
-    Warn(fmt::format("write the value in quotes: {} = \"{}\"", name, value));
-    file_.settings.push_back({.name = std::move(name),
-                              .values = {value},
-                              .line = static_cast<int>(first_ + 1),
-                              .fault = ""});
-  }
-
-  const std::string_view text_;
-  std::vector<size_t> starts_;  // the offset of each line
-  size_t first_ = 0;            // the first line of the piece being read
-  SettingsFile file_;
-};
 
 // Returns the only element of a list, or nothing if it has several.
 std::optional<std::string_view> OnlyElement(std::string_view list, std::string_view separators) {
@@ -264,18 +121,38 @@ std::optional<std::string_view> FormerValue(std::string_view line) {
 
 }  // namespace
 
-SettingsFile ParseSettingsFile(std::string_view text) { return FileReader(text).Read(); }
+std::vector<FileSetting> ParseSettingsFile(std::string_view text) {
+  const std::vector<std::string_view> lines = TrimmedLines(text);
+  ptrdiff_t dots = 0;
+  for (const std::string_view line : lines) {
+    dots += line.starts_with('#') ? 0 : std::count(line.begin(), line.end(), '.');
+  }
+  if (dots > kMostDots) {
+    return {
+        {.line = 1,
+         .fault = fmt::format("this is not a settings file: it has more than {} dots", kMostDots)}};
+  }
+  const toml::parse_result parsed = toml::parse(text);
+  if (!parsed) {
+    return {FaultOf(parsed.error(), lines)};
+  }
+  std::vector<FileSetting> settings;
+  for (const auto& [key, node] : parsed.table()) {
+    settings.push_back(SettingOf(key.str(), node, lines));
+  }
+  std::stable_sort(settings.begin(), settings.end(),
+                   [](const FileSetting& a, const FileSetting& b) { return a.line < b.line; });
+  return settings;
+}
 
 std::string FormerReading(const std::string& bytes, std::string_view name) {
   std::vector<std::optional<std::string_view>> values;
   bool is_in_section = false;
-  for (std::string_view rest = bytes; !rest.empty();) {
-    const std::string_view line = Trim(rest.substr(0, rest.find('\n')));
-    rest.remove_prefix(std::min(rest.find('\n'), rest.size() - 1) + 1);
+  for (const std::string_view line : TrimmedLines(bytes)) {
     if (line.size() > 2 && line.starts_with('[') && line.ends_with(']')) {
       const size_t brackets = line.starts_with("[[") && line.ends_with("]]") ? 2 : 1;
       const std::string_view section = line.substr(brackets, line.size() - 2 * brackets);
-      is_in_section = !IsSameWord(section, kDefaultSection);
+      is_in_section = !IsSameWord(section, "default");
     } else if (!is_in_section && Unquote(line.substr(0, line.find_first_of("=#"))) == name) {
       values.push_back(FormerValue(line));
     }

@@ -14,14 +14,9 @@ struct FileSetting {
   std::string fault;  // the parse error; empty: none
 };
 
-struct SettingsFile {
-  std::vector<FileSetting> settings;  // in the order of the file
-  std::vector<std::string> warnings;  // without the file's name
-};
-
-// Parses TOML with '\n' line ends. Syntax that earlier releases also accepted is read as before,
-// with a warning: unquoted values, a comma after a value, and comments that begin with ';'.
-SettingsFile ParseSettingsFile(std::string_view text);
+// Parses TOML with '\n' line ends, and returns the settings in the order of the file. If the text
+// is not valid, the only result has the fault.
+std::vector<FileSetting> ParseSettingsFile(std::string_view text);
 
 // Returns the value of `name` as earlier releases parsed it, or an empty string if there is none.
 // They truncated strings at '#' and did not support escapes.

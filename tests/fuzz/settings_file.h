@@ -8,8 +8,7 @@
 
 namespace kvorum::fuzz {
 
-// Checks a settings file with the current parser and with that of earlier releases. An empty string
-// represents a setting without a value.
+// Checks a settings file. An empty string represents a setting without a value.
 inline std::string SettingsFileFault(std::string_view bytes) {
   using Values = std::map<std::string_view, std::string>;
   const auto decode = [](std::string_view text) -> absl::StatusOr<Values> {

@@ -161,7 +161,7 @@ TEST(ConfigTest, KeyGivenTwiceIsRefused) {
        {"node-id = 1\nnode-id = 2\n", "node-id = 1\nlog-level = \"info\"\nnode-id = 2\n"}) {
     ConfigInputs inputs;
     inputs.file_text = text;
-    EXPECT_THAT(MessageOf(MergeConfig(inputs)), HasSubstr("node-id must be given once"));
+    EXPECT_THAT(MessageOf(MergeConfig(inputs)), HasSubstr("redefine existing integer 'node-id'"));
   }
 }
 

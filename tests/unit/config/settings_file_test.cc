@@ -14,7 +14,6 @@ namespace kvorum {
 namespace {
 
 using ::testing::AllOf;
-using ::testing::Contains;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
@@ -38,7 +37,6 @@ TEST(SettingsFileTest, TextsAreThoseOfToml) {
       {"\"data-dir\" = \"/x\"", "/x"},
       {"\xef\xbb\xbf\"data-dir\" = \"/x\"\r\n", "/x"},
       {"# comment\rdata-dir = \"/x\"\r", "/x"},
-      {"[default]\ndata-dir = \"/x\"", "/x"},
   };
   for (const auto& [text, path] : cases) {
     const absl::StatusOr<LoadedConfig> loaded = Load(text);
@@ -52,7 +50,7 @@ TEST(SettingsFileTest, WhatIsHalfWrittenIsRefusedWithItsLine) {
   for (const char* line :
        {"data-dir", "data-dir = \"/x", "data-dir = /x\"", "data-dir = \xe2\x80\x9c/x\xe2\x80\x9d",
         "data-dir = \"/x\";", "data-dir = /x#1", "data-dir = /x /y", "data-dir =", "observer",
-        "quorum-bootstrap-servers = [\"a:1\"", "log-level = \"info", "node-id = [1, 2]",
+        "log-level = \"info\",", "log-level = \"info", "node-id = [1, 2]",
         "data-dir = [\"/x\", \"/y\"]", "= 3", "node-id 3", "data-dir = \"/x\\d\""}) {
     EXPECT_THAT(WhyNot(fmt::format("# one\n\n{}\nhttp-listener = \"off\"\n", line)),
                 HasSubstr("k.toml: line 3: "))
@@ -60,34 +58,29 @@ TEST(SettingsFileTest, WhatIsHalfWrittenIsRefusedWithItsLine) {
   }
 }
 
-TEST(SettingsFileTest, WhatEarlierReleasesReadWellGoesOnWithAWarning) {
-  const absl::StatusOr<LoadedConfig> loaded = Load(
-      "; a comment\ndata-dir = /var/lib/kvorum # here\nlog-level = debug\ncluster-id = 2024-01-01\n"
-      "node-id = 007, # James\nclient-listener = 127.0.0.1:7000\n; another\nhttp-listener =\n");
-  ASSERT_TRUE(loaded.ok()) << loaded.status();
-  EXPECT_EQ(loaded->config.data_dir, "/var/lib/kvorum");
-  EXPECT_EQ(loaded->config.log_level, LogLevel::kDebug);
-  EXPECT_EQ(loaded->config.cluster_id, "2024-01-01");
-  EXPECT_EQ(loaded->config.node_id, 7);
-  EXPECT_EQ(loaded->config.client_listener.port, 7000);
-  EXPECT_FALSE(loaded->config.http_listener.has_value());
-  EXPECT_THAT(loaded->warnings, Contains(AllOf(HasSubstr("k.toml: line 2"),
-                                               HasSubstr("data-dir = \"/var/lib/kvorum\""))));
+TEST(SettingsFileTest, FormerSyntaxIsRefusedWithItsReplacement) {
+  for (const auto& [text, advice] : std::vector<std::pair<std::string, std::string>>{
+           {"data-dir = /var/lib/kvorum # here", "data-dir = \"/var/lib/kvorum\""},
+           {"log-level = debug", "log-level = \"debug\""},
+           {"client-listener = 127.0.0.1:7000", "client-listener = \"127.0.0.1:7000\""},
+           {"quorum-bootstrap-servers = a:1, b:2", "quorum-bootstrap-servers = \"a:1, b:2\""},
+           {"http-listener =", "http-listener = \"\""},
+           {"; a comment", "begins with '#'"},
+           {"[default]\nobserver = false", "remove [default]"}}) {
+    EXPECT_THAT(WhyNot("node-id = 1\n" + text + "\n"),
+                AllOf(HasSubstr("k.toml: line 2: "), HasSubstr(advice)));
+  }
 }
 
-TEST(SettingsFileTest, CommasAndNoBreakSpacesBesideAValueAreNoPartOfIt) {
-  for (const char* line : {"data-dir = \"/x\",", "data-dir = \"/x\", # comment",
-                           "data-dir =\xc2\xa0\"/x\"", "data-dir = '/x'\xc2\xa0"}) {
-    const absl::StatusOr<LoadedConfig> loaded = Load(line);
-    ASSERT_TRUE(loaded.ok()) << line << ": " << loaded.status();
-    EXPECT_EQ(loaded->config.data_dir, "/x") << line;
-  }
-  EXPECT_EQ(Load("data-dir = \"/x#1\",")->config.data_dir, "/x#1");
+TEST(SettingsFileTest, AFlagDoesNotHideAnInvalidFile) {
+  EXPECT_FALSE(
+      MergeConfig({.flags = {{"data-dir", "/y"}}, .file_text = "data-dir = /x\nnode-id = 3\n"})
+          .ok());
 }
 
 TEST(SettingsFileTest, AListIsATextOrAnArray) {
   for (const char* list : {"\"a:1,b:2\"", "\"a:1, b:2,\"", "[\"a:1\", \"b:2\"]",
-                           "[\n  \"a:1\", # one\n  \"b:2\",\n]", "a:1, b:2", "a:1,b:2"}) {
+                           "[\n  \"a:1\", # one\n  \"b:2\",\n]"}) {
     const absl::StatusOr<LoadedConfig> loaded =
         Load(fmt::format("quorum-bootstrap-servers = {}\nnode-id = 3\n", list));
     ASSERT_TRUE(loaded.ok()) << list << loaded.status();
@@ -110,16 +103,6 @@ TEST(SettingsFileTest, ValuesAreSpelledInManyWays) {
   EXPECT_THAT(WhyNot("snapshot-max-log-bytes = \"20MB\"\n"), HasSubstr("write MiB"));
 }
 
-TEST(SettingsFileTest, ManyOddLinesTakeNoLongerThanOthers) {
-  std::string text;
-  for (int i = 0; i < 50'000; ++i) {
-    text += "; comment\n";
-  }
-  const absl::StatusOr<LoadedConfig> loaded = Load(text + "node-id = 3\n");
-  ASSERT_TRUE(loaded.ok()) << loaded.status();
-  EXPECT_EQ(loaded->config.node_id, 3);
-}
-
 // Earlier releases parsed some values as a different directory, which may still hold the data.
 class FormerDataDirTest : public ::testing::Test {
  protected:
@@ -130,6 +113,14 @@ class FormerDataDirTest : public ::testing::Test {
     return MergeConfig(inputs_);
   }
 
+  std::string WhyNotWith(std::set<std::string> formatted) {
+    return std::string(LoadWith(std::move(formatted)).status().message());
+  }
+
+  static std::string AsFormer(const std::string& path) {
+    return fmt::format("read data-dir as \"{}\"", path);
+  }
+
   void ExpectBothReadings(const std::string& today, const std::string& former) {
     for (const std::set<std::string>& formatted : {std::set<std::string>(), {today}}) {
       const auto loaded = LoadWith(formatted);
@@ -137,13 +128,9 @@ class FormerDataDirTest : public ::testing::Test {
       EXPECT_EQ(loaded->config.data_dir, today);
       EXPECT_THAT(loaded->warnings, IsEmpty());
     }
-    const auto earlier = LoadWith({former});
-    ASSERT_TRUE(earlier.ok()) << earlier.status();
-    EXPECT_EQ(earlier->config.data_dir, former);
-    EXPECT_THAT(earlier->warnings, Contains(HasSubstr(former)));
-    const auto both = LoadWith({today, former});
-    ASSERT_FALSE(both.ok());
-    EXPECT_THAT(std::string(both.status().message()), AllOf(HasSubstr(today), HasSubstr(former)));
+    for (const std::set<std::string>& formatted : {std::set{former}, std::set{today, former}}) {
+      EXPECT_THAT(WhyNotWith(formatted), AllOf(HasSubstr(today), HasSubstr(AsFormer(former))));
+    }
   }
 
   ConfigInputs inputs_{.file_name = "k.toml"};
@@ -163,7 +150,7 @@ TEST_F(FormerDataDirTest, OfAVariableOrAFlag) {
   ExpectBothReadings("/y", "/y\r");
   inputs_.flags = {{"data-dir", "\"/z"}};
   EXPECT_FALSE(LoadWith({}).ok());
-  EXPECT_EQ(LoadWith({"\"/z"})->config.data_dir, "\"/z");
+  EXPECT_THAT(WhyNotWith({"\"/z"}), HasSubstr(AsFormer("\"/z")));
 }
 
 TEST_F(FormerDataDirTest, OfALineThatIsRefusedToday) {
@@ -171,9 +158,7 @@ TEST_F(FormerDataDirTest, OfALineThatIsRefusedToday) {
            {"data-dir = \"/x\n", "\"/x"}, {"data-dir = /x#1\n", "/x"}, {"data-dir\n", "true"}}) {
     inputs_.file_text = text;
     EXPECT_FALSE(LoadWith({}).ok()) << text;
-    const auto loaded = LoadWith({former});
-    ASSERT_TRUE(loaded.ok()) << text << loaded.status();
-    EXPECT_EQ(loaded->config.data_dir, former);
+    EXPECT_THAT(WhyNotWith({former}), HasSubstr(AsFormer(former))) << text;
   }
 }
 

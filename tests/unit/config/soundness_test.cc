@@ -18,10 +18,9 @@ TEST(ConfigSoundnessTest, Addresses) {
 
 TEST(ConfigSoundnessTest, SettingsFiles) {
   EXPECT_EQ(FirstFault(SettingsFileFault,
-                       "# c\ndata-dir = \"/x#1\\t\"\nnode-id = 007,\nlog-level=debug ; c\n"),
+                       "# c\ndata-dir = \"/x#1\\t\"\nnode-id = 7\nlog-level='debug' # c\n"),
             "");
-  EXPECT_EQ(FirstFault(SettingsFileFault,
-                       "[default]\r\nquorum-bootstrap-servers = [\"a:1\",\n 'b:2']\r\n"),
+  EXPECT_EQ(FirstFault(SettingsFileFault, "\r\nquorum-bootstrap-servers = [\"a:1\",\n 'b:2']\r\n"),
             "");
 }
 
