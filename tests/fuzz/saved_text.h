@@ -8,7 +8,7 @@
 
 namespace kvorum::fuzz {
 
-// Checks the decoder of text files, which may have any encoding.
+// Checks the decoder of text files.
 inline std::string SavedTextFault(std::string_view bytes) {
   const Reading<std::string> text = DecodeText(bytes);
   if (!text.value.has_value()) {

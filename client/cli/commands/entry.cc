@@ -13,7 +13,6 @@
 #include "client/cli/import/entry_writer.h"
 #include "client/cli/input.h"
 #include "client/cli/json.h"
-#include "client/common/text/text_decoder.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -38,25 +37,10 @@ struct EntryArgs {
   bool yes = false;
 };
 
-// The value given, or the contents of --value-file: its bytes, unless it says that it is text in
-// another form than UTF-8.
-Reading<std::string> ReadValue(const CommandContext& context, const EntryArgs& args) {
-  if (args.value_file.empty()) {
-    return {args.value, ""};
-  }
-  Reading<std::string> bytes = ReadBytes(args.value_file);
-  if (!bytes.value.has_value() || args.raw || !HasByteOrderMark(*bytes.value)) {
-    return bytes;
-  }
-  Reading<std::string> text = DecodeText(*bytes.value);
-  if (!text.value.has_value()) {
-    return bytes;
-  }
-  context.err << fmt::format(
-      "{} begins with a byte-order mark: its text is stored as UTF-8, without the mark; --raw "
-      "stores its bytes\n",
-      args.value_file);
-  return text;
+// Returns the value that was given, or the bytes of --value-file.
+Reading<std::string> ReadValue(const EntryArgs& args) {
+  return args.value_file.empty() ? Reading<std::string>{args.value, ""}
+                                 : ReadBytes(args.value_file);
 }
 
 // Converts `put` to a request that can have a time to live.
@@ -144,7 +128,7 @@ Result<v1::PutEntryResponse> SendPut(const CommandContext& context, const EntryA
 }
 
 ExitCode Put(const CommandContext& context, const EntryArgs& args) {
-  Reading<std::string> value = ReadValue(context, args);
+  Reading<std::string> value = ReadValue(args);
   if (!value.value.has_value()) {
     context.err << Format("error: {}\n", value.why);
     return ExitCode::kUsage;
@@ -350,8 +334,7 @@ void AddEntryCommands(CLI::App& app, CommandContext& context) {
   });
   put->add_option("--value-file", args->value_file, "Read the value from a file; - is stdin")
       ->excludes(value);
-  put->add_flag("--raw", args->raw,
-                "Store the file's exact bytes, even if it starts with a byte-order mark");
+  put->add_flag("--raw", args->raw, "Store the file's exact bytes, which is the default");
   put->add_option("--expected-version", args->expected_version,
                   "Write only if the entry has this version; 0 requires that it does not exist");
   AddExpectedWrites(*put, args);

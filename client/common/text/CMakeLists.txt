@@ -1,1 +1,1 @@
-kvorum_library(kvorum_text DEPS fmt::fmt)
+kvorum_library(kvorum_text DEPS fmt::fmt protobuf::libprotobuf)

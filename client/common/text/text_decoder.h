@@ -7,11 +7,8 @@
 
 namespace kvorum {
 
-// Returns true if `bytes` starts with a byte-order mark.
-bool HasByteOrderMark(std::string_view bytes);
-
-// Converts UTF-8 or UTF-16 text, with or without a byte-order mark, to UTF-8 without one. Line
-// endings are preserved. Other input is rejected with a guess at its encoding.
+// Returns the text of a file without a leading U+FEFF. Fails unless it is UTF-8 without NUL bytes,
+// which also rules out UTF-16.
 Reading<std::string> DecodeText(std::string_view bytes);
 
 // Returns the text before the first LF, CRLF or CR.

@@ -1,6 +1,13 @@
 #pragma once
 
+#include <google/protobuf/stubs/common.h>
+#if GOOGLE_PROTOBUF_VERSION >= 4022000
+#include <utf8_validity.h>
+#endif
+
 #include <algorithm>
+#include <bit>
+#include <climits>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -8,37 +15,24 @@
 
 namespace kvorum {
 
-// Returns the length of the first UTF-8 character of `text`, or 0 if there is no well-formed one.
-// Overlong forms and surrogates are not well-formed.
-inline size_t CharacterBytes(std::string_view text) {
-  const auto byte = [text](size_t i) { return static_cast<uint8_t>(text[i]); };
-  if (text.empty() || byte(0) < 0x80) {
-    return text.empty() ? 0 : 1;
-  }
-  const size_t size = byte(0) < 0xe0 ? 2 : byte(0) < 0xf0 ? 3 : 4;
-  if (byte(0) < 0xc2 || byte(0) > 0xf4 || text.size() < size) {
-    return 0;
-  }
-  for (size_t i = 1; i < size; ++i) {
-    if ((byte(i) & 0xc0) != 0x80) {
-      return 0;
-    }
-  }
-  const bool is_overlong =
-      (byte(0) == 0xe0 && byte(1) < 0xa0) || (byte(0) == 0xf0 && byte(1) < 0x90);
-  const bool is_beyond = (byte(0) == 0xed && byte(1) > 0x9f) || (byte(0) == 0xf4 && byte(1) > 0x8f);
-  return is_overlong || is_beyond ? 0 : size;
+// Returns true if `text` is well-formed UTF-8, without overlong forms and surrogates. This is the
+// check that protobuf applies to strings.
+inline bool IsUtf8(std::string_view text) {
+#if GOOGLE_PROTOBUF_VERSION >= 4022000
+  return utf8_range::IsStructurallyValid({text.data(), text.size()});
+#else
+  return text.size() <= INT_MAX && google::protobuf::internal::IsStructurallyValidUTF8(
+                                       text.data(), static_cast<int>(text.size()));
+#endif
 }
 
-inline bool IsUtf8(std::string_view text) {
-  while (!text.empty()) {
-    const size_t size = CharacterBytes(text);
-    if (size == 0) {
-      return false;
-    }
-    text.remove_prefix(size);
+// Returns the length of the first UTF-8 character of `text`, or 0 if there is no well-formed one.
+inline size_t CharacterBytes(std::string_view text) {
+  if (text.empty()) {
+    return 0;
   }
-  return true;
+  const size_t size = std::countl_one(static_cast<uint8_t>(text[0]));
+  return size == 0 ? 1 : IsUtf8(text.substr(0, size)) ? size : 0;
 }
 
 // Truncates `text` to at most `max_bytes` without splitting a character.

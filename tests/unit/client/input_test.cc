@@ -58,17 +58,15 @@ class InputTest : public ::testing::Test {
   std::string value_;
 };
 
-TEST_F(InputTest, ValuesAreStoredByteForByteUnlessAMarkSaysThatTheyAreText) {
+TEST_F(InputTest, ValuesAreStoredByteForByte) {
   const std::string bytes("\x00\xff\r\n", 4);
   EXPECT_EQ(Put({"k", "--value-file", Saved("bytes", bytes)}).err, "");
   EXPECT_EQ(value_, bytes);
   const std::string marked = Saved("marked", "\xef\xbb\xbfhello\n");
-  EXPECT_THAT(Put({"k", "--value-file", marked}).err, HasSubstr("byte-order mark"));
-  EXPECT_EQ(value_, "hello\n");
+  EXPECT_EQ(Put({"k", "--value-file", marked}).err, "");
+  EXPECT_EQ(value_, "\xef\xbb\xbfhello\n");
   EXPECT_EQ(Put({"k", "--value-file", marked, "--raw"}).err, "");
   EXPECT_EQ(value_, "\xef\xbb\xbfhello\n");
-  Put({"k", "--value-file", Saved("utf16", std::string("\xff\xfeh\0i\0", 6))});
-  EXPECT_EQ(value_, "hi");
 }
 
 TEST_F(InputTest, TextThatIsNotUtf8IsRefusedWithItsField) {

@@ -12,41 +12,18 @@ namespace {
 
 using ::testing::HasSubstr;
 
-// Returns `text`, which may contain ASCII and é, in UTF-16 as Notepad's "Unicode" option saves it.
-std::string Utf16(std::string_view text, bool is_big_endian, bool has_mark) {
-  std::u16string units = has_mark ? u"\ufeff" : u"";
-  for (size_t i = 0; i < text.size(); ++i) {
-    const bool is_accent = text[i] == '\xc3';
-    units.push_back(is_accent ? u'\u00e9' : static_cast<char16_t>(text[i]));
-    i += is_accent ? 1 : 0;
-  }
-  std::string bytes;
-  for (const char16_t unit : units) {
-    const char high = static_cast<char>(unit >> 8);
-    const char low = static_cast<char>(unit & 0xff);
-    bytes += is_big_endian ? std::string{high, low} : std::string{low, high};
-  }
-  return bytes;
-}
-
-TEST(SavedTextTest, EveryEncodingOfUnicodeIsTheSameText) {
+TEST(SavedTextTest, ALeadingMarkIsSkipped) {
   const std::string text = "caf\xc3\xa9\r\n";
   EXPECT_EQ(DecodeText(text).value, text);
   EXPECT_EQ(DecodeText("\xef\xbb\xbf" + text).value, text);
-  for (const bool is_big_endian : {false, true}) {
-    for (const bool has_mark : {false, true}) {
-      EXPECT_EQ(DecodeText(Utf16(text, is_big_endian, has_mark)).value, text);
-    }
-  }
-  EXPECT_EQ(DecodeText(std::string("\xff\xfe\x3d\xd8\x00\xde", 6)).value, "\xf0\x9f\x98\x80");
   EXPECT_EQ(DecodeText("").value, "");
 }
 
-TEST(SavedTextTest, OtherEncodingsAreRefusedByName) {
-  EXPECT_THAT(DecodeText("caf\xe9\n").why, HasSubstr("Windows-1252"));
-  EXPECT_THAT(DecodeText(std::string("\xff\xfe\0\0a\0\0\0", 8)).why, HasSubstr("UTF-32"));
-  EXPECT_THAT(DecodeText(std::string("\xff\xfe\x3d\xd8", 4)).why, HasSubstr("broken UTF-16"));
-  EXPECT_THAT(DecodeText("\xff\xfe\x61").why, HasSubstr("broken UTF-16"));
+TEST(SavedTextTest, OtherEncodingsAreRefused) {
+  for (const std::string& bytes : {std::string("caf\xe9\n"), std::string("\xff\xfeh\0i\0", 6),
+                                   std::string("h\0i\0", 4), std::string("\0h\0i", 4)}) {
+    EXPECT_THAT(DecodeText(bytes).why, HasSubstr("save it as UTF-8"));
+  }
 }
 
 TEST(SavedTextTest, LinesEndAsOnAnySystem) {
@@ -70,6 +47,24 @@ TEST(Utf8Test, OverlongFormsAndSurrogatesAreNone) {
   for (const char* bad : {"\xc0\x80", "\xe0\x80\x80", "\xed\xa0\x80", "\xf4\x90\x80\x80", "\x80"}) {
     EXPECT_FALSE(IsUtf8(bad));
   }
+}
+
+TEST(Utf8Test, ExactlyTheUnicodeScalarValuesAreCharacters) {
+  size_t count = 0;
+  for (uint32_t bits = 0; bits < 1U << 21; ++bits) {
+    const auto tail = [bits](int shift) {
+      return static_cast<char>(0x80 | (bits >> shift & 0x3f));
+    };
+    const std::string four = {static_cast<char>(0xf0 | bits >> 18), tail(12), tail(6), tail(0)};
+    const std::string three = {static_cast<char>(0xe0 | bits >> 12), tail(6), tail(0)};
+    const std::string two = {static_cast<char>(0xc0 | bits >> 6), tail(0)};
+    count += CharacterBytes(four) == 4 ? 1 : 0;
+    count += bits < 1U << 16 && CharacterBytes(three) == 3 ? 1 : 0;
+    count += bits < 1U << 11 && CharacterBytes(two) == 2 ? 1 : 0;
+  }
+  EXPECT_EQ(count, size_t{0x110000 - 0x800 - 0x80});  // without surrogates and ASCII
+  EXPECT_EQ(CharacterBytes("\xe2\x82"), 0U);
+  EXPECT_EQ(CharacterBytes("\xff"), 0U);
 }
 
 TEST(MessageTextTest, TheFieldIsNamedAlsoAfterAFailedParse) {
