@@ -8,6 +8,7 @@
 #include <tuple>
 #include <utility>
 
+#include "client/common/text/wire_format.h"
 #include "server/base/check.h"
 #include "server/metadata/record_codec.h"
 
@@ -22,24 +23,14 @@ constexpr size_t kMaxCommitHeadBytes = 80;
 // And what each record of a filtered commit adds: a tag with its length, and its offset.
 constexpr size_t kMaxItemHeadBytes = 20;
 
-constexpr uint8_t Tag(int field) { return static_cast<uint8_t>((field << 3) | 2); }
-
-void PutTag(std::string& out, int field, size_t length) {
-  uint8_t bytes[16];
-  bytes[0] = Tag(field);
-  const uint8_t* end =
-      CodedOutputStream::WriteVarint64ToArray(static_cast<uint64_t>(length), bytes + 1);
-  out.append(reinterpret_cast<const char*>(bytes), static_cast<size_t>(end - bytes));
-}
-
 // Returns the start of a MetadataUpdate whose field `field` has `length` bytes. It has the capacity
 // for the first `reserved` of them.
 std::string Wrap(int field, size_t length, size_t reserved) {
   const size_t field_size = 1 + CodedOutputStream::VarintSize64(length) + length;
   std::string head;
   head.reserve(1 + CodedOutputStream::VarintSize64(field_size) + field_size - length + reserved);
-  PutTag(head, v1::SubscribeResponse::kUpdatesFieldNumber, field_size);
-  PutTag(head, field, length);
+  wire_format::AppendLength(v1::SubscribeResponse::kUpdatesFieldNumber, field_size, head);
+  wire_format::AppendLength(field, length, head);
   return head;
 }
 
@@ -101,7 +92,7 @@ v1::Position ToPosition(OffsetAndEpoch at, uint64_t generation) {
 EncodedUpdate EncodeUpdate(const v1::MetadataUpdate& update) {
   const std::string message = update.SerializeAsString();
   std::string head;
-  PutTag(head, v1::SubscribeResponse::kUpdatesFieldNumber, message.size());
+  wire_format::AppendLength(v1::SubscribeResponse::kUpdatesFieldNumber, message.size(), head);
   head.append(message);
   return MakeEncoded(std::move(head), nullptr);
 }

@@ -34,6 +34,7 @@ BALANCE = "client/common/balance"
 FILE = "client/common/file"
 ETCD_SNAPSHOT = "client/common/etcd_snapshot"
 ADDRESS_TEXT = f"{TEXT}/address_text.h"
+WIRE_FORMAT = f"{TEXT}/wire_format.h"
 
 # folder: (folders of ours it may include, patterns it must not contain)
 ARROWS = {
@@ -43,7 +44,7 @@ ARROWS = {
     TLS: ([FILE, ADDRESS_TEXT, f"{TEXT}/value_parser.h"], NO_IO_LIBRARIES + NO_PROTOBUF),
     "client/common/scram": (["kvorum/v1"], NO_IO_LIBRARIES),
     HEALTH: (["kvorum/v1"], PURE),
-    ETCD_SNAPSHOT: ([], PURE + NO_PROTOBUF),
+    ETCD_SNAPSHOT: ([WIRE_FORMAT], PURE),
     BALANCE: ([], PURE + NO_PROTOBUF),
     "client/flags": ([TEXT, "client/shown_text.h", "kvorum/v1"], NO_IO_LIBRARIES),
     # Headers without a .cc: the client library is installed without that folder.
@@ -75,7 +76,7 @@ ARROWS = {
                          "kvorum/v1"], NO_IO_LIBRARIES),
     "server/etcd/api": (["etcd"], PURE),
     "server/etcd/front": (["server/base", "server/etcd/api", "server/metadata", "server/publish", "etcd", "kvorum/v1",
-                           "client/common/scram", ETCD_SNAPSHOT], PURE + NO_ASIO),
+                           "client/common/scram", ETCD_SNAPSHOT, WIRE_FORMAT], PURE + NO_ASIO),
     "server/node": (["server/base", "server/raft", "server/controller", "server/publish", "server/metadata",
                      "storage", "storage/types", "kvorum/v1", TEXT, "client/content_digest.h"], PURE),
     "server/runtime": (["server/base", "server/node", "server/raft", "server/controller", "server/publish",

@@ -42,10 +42,9 @@ inline constexpr std::string_view kFinishedCompaction = "finishedCompactRev";
 inline constexpr std::string_view kScheduledCompaction = "scheduledCompactRev";
 inline constexpr std::string_view kUserBucket = "authUsers";
 
-// The field numbers of the two messages, and their wire types.
+// The field numbers of the two messages.
 enum KeyField { kKeyField = 1, kCreateField, kModField, kVersionField, kValueField, kLeaseField };
 enum LeaseField { kIdField = 1, kTtlField };
-enum WireType { kVarint = 0, kLengthDelimited = 2 };
 
 // Returns the checksum of a meta page, which is FNV-1a over the fields before it.
 constexpr uint64_t MetaChecksum(std::string_view meta) {

@@ -1,6 +1,7 @@
 #include "client/common/etcd_snapshot/reader.h"
 
 #include <fmt/format.h>
+#include <google/protobuf/io/coded_stream.h>
 #include <openssl/evp.h>
 
 #include <algorithm>
@@ -12,6 +13,7 @@
 #include <utility>
 
 #include "client/common/etcd_snapshot/format.h"
+#include "client/common/text/wire_format.h"
 
 namespace kvorum::etcd_snapshot {
 namespace {
@@ -170,19 +172,6 @@ class BucketWalker {
   absl::Status status_;
 };
 
-std::optional<uint64_t> TakeVarint(std::string_view& bytes) {
-  uint64_t value = 0;
-  for (int shift = 0; shift < 64 && !bytes.empty(); shift += 7) {
-    const uint64_t byte = static_cast<unsigned char>(bytes.front());
-    bytes.remove_prefix(1);
-    value |= (byte & 0x7F) << shift;
-    if (byte < 0x80) {
-      return value;
-    }
-  }
-  return std::nullopt;
-}
-
 // The fields of a protobuf message by their numbers. Generated code would copy every value.
 struct MessageFields {
   std::array<int64_t, kLeaseField + 1> integers{};
@@ -190,19 +179,25 @@ struct MessageFields {
 };
 
 std::optional<MessageFields> ParseFields(std::string_view bytes) {
+  if (bytes.size() > INT32_MAX) {
+    return std::nullopt;
+  }
+  google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(bytes.data()),
+                                            static_cast<int>(bytes.size()));
   MessageFields fields;
-  while (!bytes.empty()) {
-    const std::optional<uint64_t> tag = TakeVarint(bytes);
-    const std::optional<uint64_t> value = TakeVarint(bytes);
-    if (!tag || !value) {
+  while (in.CurrentPosition() < std::ssize(bytes)) {
+    const uint32_t tag = in.ReadTag();
+    uint64_t value = 0;
+    if (tag == 0 || !in.ReadVarint64(&value)) {
       return std::nullopt;
     }
-    const uint64_t number = *tag >> 3 <= kLeaseField ? *tag >> 3 : 0;  // 0 collects unknown fields
-    if ((*tag & 7) == kVarint) {
-      fields.integers[number] = static_cast<int64_t>(*value);
-    } else if ((*tag & 7) == kLengthDelimited && *value <= bytes.size()) {
-      fields.strings[number] = bytes.substr(0, *value);
-      bytes.remove_prefix(*value);
+    const uint32_t number = tag >> 3 <= kLeaseField ? tag >> 3 : 0;  // 0 collects unknown fields
+    const std::string_view rest = bytes.substr(in.CurrentPosition());
+    if ((tag & 7) == wire_format::kVarint) {
+      fields.integers[number] = static_cast<int64_t>(value);
+    } else if ((tag & 7) == wire_format::kLengthDelimited && value <= rest.size() &&
+               in.Skip(static_cast<int>(value))) {
+      fields.strings[number] = rest.substr(0, value);
     } else {
       return std::nullopt;
     }

@@ -8,6 +8,7 @@
 #include <tuple>
 
 #include "client/common/etcd_snapshot/format.h"
+#include "client/common/text/wire_format.h"
 
 namespace kvorum::etcd_snapshot {
 // Not anonymous, because Writer::Impl has members of these types.
@@ -42,52 +43,28 @@ std::string RevisionBytes(int64_t revision, uint64_t index) {
 // Stands in for a string in order to measure a message without copying it.
 struct ByteCounter {
   size_t count = 0;
-  void operator+=(char) { ++count; }
   void operator+=(std::string_view bytes) { count += bytes.size(); }
 };
-
-template <typename Out>
-void AppendVarint(Out& out, uint64_t value) {
-  for (; value >= 0x80; value >>= 7) {
-    out += static_cast<char>(value | 0x80);
-  }
-  out += static_cast<char>(value);
-}
-
-template <typename Out>
-void AppendField(Out& out, int field, int64_t value) {
-  if (value != 0) {
-    out += static_cast<char>(field << 3 | kVarint);
-    AppendVarint(out, static_cast<uint64_t>(value));
-  }
-}
-
-template <typename Out>
-void AppendField(Out& out, int field, std::string_view value) {
-  if (!value.empty()) {
-    out += static_cast<char>(field << 3 | kLengthDelimited);
-    AppendVarint(out, value.size());
-    out += value;
-  }
-}
 
 template <typename Out>
 void AppendMessage(Out& out, const Key& key) {
   if (key.key.empty()) {
     return;  // the revision marker
   }
-  AppendField(out, kKeyField, key.key);
-  AppendField(out, kCreateField, key.create_revision);
-  AppendField(out, kModField, key.mod_revision);
-  AppendField(out, kVersionField, key.version);
-  AppendField(out, kValueField, key.value);
-  AppendField(out, kLeaseField, key.lease);
+  wire_format::AppendBytes(kKeyField, key.key, out);
+  wire_format::AppendNumber(kCreateField, key.create_revision, out);
+  wire_format::AppendNumber(kModField, key.mod_revision, out);
+  wire_format::AppendNumber(kVersionField, key.version, out);
+  if (!key.value.empty()) {
+    wire_format::AppendBytes(kValueField, key.value, out);
+  }
+  wire_format::AppendNumber(kLeaseField, key.lease, out);
 }
 
 template <typename Out>
 void AppendMessage(Out& out, const Lease& lease) {
-  AppendField(out, kIdField, lease.id);
-  AppendField(out, kTtlField, lease.ttl_seconds);
+  wire_format::AppendNumber(kIdField, lease.id, out);
+  wire_format::AppendNumber(kTtlField, lease.ttl_seconds, out);
 }
 
 // The position among all keys serves as the index within the revision. It only has to be unique.

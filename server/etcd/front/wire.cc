@@ -9,20 +9,7 @@ namespace {
 
 using mvccpb::Event;
 using mvccpb::KeyValue;
-
-constexpr uint64_t kLengthDelimited = 2;
-
-void AppendVarint(uint64_t number, std::string& out) {
-  for (; number >= 0x80; number >>= 7U) {
-    out.push_back(static_cast<char>(number | 0x80U));
-  }
-  out.push_back(static_cast<char>(number));
-}
-
-void AppendLength(int field, size_t size, std::string& out) {
-  AppendVarint(static_cast<uint64_t>(field) << 3U | kLengthDelimited, out);
-  AppendVarint(size, out);
-}
+using wire_format::AppendLength;
 
 size_t SizeOfNumber(int64_t number) {
   using Stream = google::protobuf::io::CodedOutputStream;
@@ -42,18 +29,6 @@ size_t SizeOfKeyFields(const tenants::KeyVersion& version, Detail detail) {
 }
 
 }  // namespace
-
-void AppendNumber(int field, int64_t number, std::string& out) {
-  if (number != 0) {
-    AppendVarint(static_cast<uint64_t>(field) << 3U, out);
-    AppendVarint(static_cast<uint64_t>(number), out);
-  }
-}
-
-void AppendBytes(int field, std::string_view bytes, std::string& out) {
-  AppendLength(field, bytes.size(), out);
-  out.append(bytes);
-}
 
 size_t SizeOfKey(const tenants::KeyVersion& version, Detail detail) {
   return SizeOfBytes(SizeOfKeyFields(version, detail));

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "client/common/text/wire_format.h"
 #include "server/metadata/tenants/keyspace.h"
 
 // Encodes the responses that contain keys straight from the image, without building messages.
@@ -13,10 +14,8 @@ namespace kvorum::etcd::wire {
 // The parts of a key that a response includes.
 enum class Detail { kAll, kNoValue, kNoValueOrLease };
 
-// Appends an integer or boolean field, unless it is 0.
-void AppendNumber(int field, int64_t number, std::string& out);
-// Appends a bytes or message field, even if it is empty.
-void AppendBytes(int field, std::string_view bytes, std::string& out);
+using wire_format::AppendBytes;
+using wire_format::AppendNumber;
 
 // Appends a mvccpb.KeyValue as the field `field`, which must be below 16.
 void AppendKey(int field, const tenants::KeyVersion& version, Detail detail, std::string& out);

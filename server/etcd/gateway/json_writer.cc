@@ -4,10 +4,10 @@
 #include <google/protobuf/descriptor.h>
 
 #include <iterator>
+#include <nlohmann/json.hpp>
 #include <vector>
 
 #include "absl/strings/escaping.h"
-#include "client/common/text/utf8.h"
 #include "server/base/check.h"
 
 namespace kvorum::etcd {
@@ -112,21 +112,7 @@ void JsonObjectWriter::End(std::string& out) {
 }
 
 void AppendJsonString(std::string_view text, std::string& out) {
-  const bool is_utf8 = IsUtf8(text);
-  out += '"';
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (c == '"' || c == '\\') {
-      out += {'\\', c};
-    } else if (byte < ' ') {
-      out += fmt::format("\\u{:04x}", byte);
-    } else if (byte > '~' && !is_utf8) {
-      out += "\\ufffd";
-    } else {
-      out += c;
-    }
-  }
-  out += '"';
+  out += nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
 }  // namespace kvorum::etcd
