@@ -23,8 +23,7 @@ LIBRARIES = "lib/kvorum"
 STRIP = os.environ.get("STRIP", "strip")
 GLIBC = re.compile(r"(lib(c|m|mvec|dl|rt|pthread|resolv|util|anl)|ld-linux.*)\.so\.\d+")
 # A header of each library that can be compiled or linked into the programs, whose licence therefore applies too.
-HEADERS = ("asio.hpp", "boost/beast/version.hpp", "CLI/CLI.hpp", "httplib.h", "nlohmann/json.hpp", "rocksdb/db.h",
-           "toml++/toml.h")
+HEADERS = ("asio.hpp", "boost/beast/version.hpp", "CLI/CLI.hpp", "nlohmann/json.hpp", "rocksdb/db.h", "toml++/toml.h")
 # Replaces the path of a conda environment inside its libraries. Only root can create files here.
 SAFE_PREFIX = b"/usr/lib/kvorum"
 COMMON_LICENSES = Path("/usr/share/common-licenses")

@@ -24,7 +24,6 @@ dependencies:
   - spdlog=1.17
   - cli11=2.7
   - prometheus-cpp=1.3
-  - cpp-httplib=0.43
   - xxhash=0.8
   - jemalloc=5.3
   - nlohmann_json=3.12

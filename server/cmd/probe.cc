@@ -1,7 +1,6 @@
 #include "server/cmd/probe.h"
 
 #include <fmt/format.h>
-#include <httplib.h>
 
 #include <chrono>
 
@@ -9,6 +8,7 @@
 #include "server/base/exit_codes.h"
 #include "server/cmd/print.h"
 #include "server/cmd/signal_waiter.h"
+#include "server/net/http/client.h"
 
 namespace kvorum {
 namespace {
@@ -17,8 +17,8 @@ namespace {
 constexpr std::chrono::seconds kAnswerTimeout{4};
 constexpr std::chrono::milliseconds kProbeInterval{500};
 
-constexpr int kHttpOk = 200;
-constexpr int kHttpUnavailable = 503;
+constexpr unsigned kHttpOk = 200;
+constexpr unsigned kHttpUnavailable = 503;
 
 int Fail(const std::string& message) {
   PrintError(message);
@@ -26,12 +26,14 @@ int Fail(const std::string& message) {
 }
 
 // Repeats the request while its status is 503, or until a signal arrives. Returns the last result.
-httplib::Result GetUntilAvailable(httplib::Client& client, const std::string& path) {
+absl::StatusOr<http::Reply> GetUntilAvailable(const HostPort& listener, const std::string& path) {
   const SignalWaiter signals(kAnswerTimeout);
   std::string shown;
   while (true) {
-    httplib::Result answer = client.Get(path);
-    if (!answer || answer->status != kHttpUnavailable || signals.WaitFor(kProbeInterval) != 0) {
+    absl::StatusOr<http::Reply> answer =
+        http::Get(listener.host, listener.port, path, kAnswerTimeout);
+    if (!answer.ok() || answer->status != kHttpUnavailable ||
+        signals.WaitFor(kProbeInterval) != 0) {
       return answer;
     }
     if (answer->body != shown) {
@@ -51,14 +53,13 @@ int Probe(const LoadedConfig& loaded, const ProbeOptions& options) {
   if (listener.is_wildcard()) {
     listener.host = "127.0.0.1";  // a wildcard includes loopback, in either address family
   }
-  httplib::Client client(listener.host, listener.port);
-  client.set_connection_timeout(kAnswerTimeout);
-  client.set_read_timeout(kAnswerTimeout);
   const std::string path = fmt::format("/{}z", options.question);
-  const httplib::Result answer = options.waits ? GetUntilAvailable(client, path) : client.Get(path);
-  if (!answer) {
+  const absl::StatusOr<http::Reply> answer =
+      options.waits ? GetUntilAvailable(listener, path)
+                    : http::Get(listener.host, listener.port, path, kAnswerTimeout);
+  if (!answer.ok()) {
     return Fail(fmt::format("no answer from the http-listener {}: {}", listener.ToString(),
-                            httplib::to_string(answer.error())));
+                            std::string(answer.status().message())));
   }
   Print("{}\n", std::string(absl::StripTrailingAsciiWhitespace(answer->body)));
   return answer->status == kHttpOk ? kExitOk : kExitUnwell;

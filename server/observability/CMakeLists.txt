@@ -1,1 +1,1 @@
-kvorum_library(kvorum_observability DEPS kvorum_runtime kvorum_net kvorum_http_protocols kvorum_health prometheus-cpp::core)
+kvorum_library(kvorum_observability DEPS kvorum_runtime kvorum_http kvorum_health prometheus-cpp::core)

@@ -12,7 +12,6 @@ set(PARSED_BY
     server/metadata/configs/group_config_keys.cc server/metadata/configs/java_syntax.cc
     server/metadata/configs/topic_config_keys.cc server/metadata/paging.cc
     server/metadata/record_codec.cc server/metadata/request_checks.cc server/node/control_codec.cc
-    server/observability/http_endpoint.cc server/observability/page_session.cc
     server/raft/voter_set.cc server/security/certificate_owner.cc
     server/rpc/peer/raft_codec.cc server/runtime/clock.cc storage/rocksdb/status_convert.cc
     storage/rocksdb/wal_check.cc)

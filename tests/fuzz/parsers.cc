@@ -15,7 +15,6 @@
 #include "tests/fuzz/etcd_snapshot.h"
 #include "tests/fuzz/guard.h"
 #include "tests/fuzz/host_port.h"
-#include "tests/fuzz/http_request.h"
 #include "tests/fuzz/initial_voters.h"
 #include "tests/fuzz/jaas.h"
 #include "tests/fuzz/kafka_request.h"
@@ -64,7 +63,6 @@ std::span<const Parser> Parsers() {
       // from networks
       {"raft_message", RaftMessageFault},
       {"certificates", CertificatesFault},
-      {"http_request", HttpRequestFault},
       {"etcd_http1", EtcdHttp1Fault},
       {"etcd_http2", EtcdHttp2Fault},
       {"etcd_json", EtcdJsonFault},

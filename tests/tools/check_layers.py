@@ -93,7 +93,7 @@ ARROWS = {
     "server/offline": (["server/base", "server/config", "server/raft", "server/node", "storage", "storage/datadir",
                         "storage/rocksdb", "kvorum/v1", TEXT], NO_IO_LIBRARIES),
     "server/observability": (["server/base", "server/runtime", "server/node", "server/raft", "server/metadata",
-                              "server/net", "server/net/http/session.h", "server/controller/balance_driver.h",
+                              "server/net", "server/net/http", "server/controller/balance_driver.h",
                               "kvorum/v1", TEXT, HEALTH],
                              NO_GRPC + NO_ROCKSDB),
     "server/rpc": (["server/base", "server/runtime", "server/node/ports.h", "server/node/control_codec.h",

@@ -37,7 +37,7 @@ EOF
 for way in added fetched; do
     cmake -G Ninja -S app -B $way -DWAY=$way >/dev/null
     ninja -C $way -t commands >steps
-    if grep -m1 -E -e '-Werror|-fuse-ld|jemalloc|xxhash|httplib|client/(cli|examples|java)/' steps; then
+    if grep -m1 -E -e '-Werror|-fuse-ld|jemalloc|xxhash|client/(cli|examples|java)/' steps; then
         echo "$way: the stranger's build has more of ours than the client" >&2
         exit 1
     fi

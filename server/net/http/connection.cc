@@ -47,7 +47,9 @@ void Connection::Read() {
 }
 
 void Connection::ReadWhenWanted() {
-  if (is_reading_ || (session_ != nullptr && !session_->wants_input())) {
+  // A client with a single request, such as nc, may close its sending side before the response.
+  const bool is_responding = !context_.limits.keeps_alive && !is_idle();
+  if (is_reading_ || is_responding || (session_ != nullptr && !session_->wants_input())) {
     return;
   }
   is_reading_ = true;

@@ -44,6 +44,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // Closes the connection and cancels its open requests.
   void Close(std::string problem);
 
+  // Returns true if the client waits for no response.
+  bool is_idle() const {
+    return unsent_.empty() && (session_ == nullptr || !session_->has_request());
+  }
   const net::Stream& stream() const { return stream_; }
 
  private:

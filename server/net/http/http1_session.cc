@@ -78,6 +78,7 @@ class Http1Session final : public Session, private Response {
     return is_closing_ || (parser_->is_done() ? input_.size() <= context_.limits.head_bytes
                                               : output_.size() < kMaxUnsentBytes);
   }
+  bool has_request() const override { return stage_ != Stage::kHead; }
   bool is_done() const override { return is_closing_ && output_.empty(); }
   size_t unsent_bytes() const override { return output_.size(); }
 

@@ -23,7 +23,7 @@ struct Limits {
   Duration linger = std::chrono::seconds(2);    // for the client to close after the last response
   Duration shutdown = std::chrono::seconds(2);  // for open requests to finish when the server stops
   Duration tick = std::chrono::milliseconds(500);
-  bool keeps_alive = true;  // if false, a connection of HTTP/1.1 serves one request
+  bool keeps_alive = true;  // if false, a connection serves one request, and not in HTTP/2
 };
 
 // Measures a wait without reading a clock. It counts from the first check after Restart.

@@ -2,17 +2,21 @@
 
 #include <fmt/format.h>
 #include <pthread.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
 #include <asio/steady_timer.hpp>
 #include <atomic>
 #include <csignal>
 #include <ctime>
+#include <future>
 #include <list>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "server/base/errors.h"
 #include "server/base/log.h"
@@ -35,7 +39,7 @@ constexpr int64_t kMaxLogLines = 20;
 net::Admission::Options AdmissionOptionsOf(const Server::Options& options) {
   return {.label = options.name,
           .title = options.name,
-          .max_connections = options.max_connections,
+          .max_connections = options.evicts ? INT32_MAX : options.max_connections,
           .max_connections_setting = options.max_connections_setting,
           .tls = {.listener = options.name + "-listener",
                   .folder = options.certificates,
@@ -43,6 +47,12 @@ net::Admission::Options AdmissionOptionsOf(const Server::Options& options) {
                   .protocols = {"h2", "http/1.1"},
                   .plaintext_error = "the client sent plaintext, but this listener needs TLS; "
                                      "give the client an https:// URL"}};
+}
+
+// The kernel assigns the lowest free descriptor, so all descriptors below a new `fd` are in use.
+bool AreDescriptorsShortAt(int fd) {
+  rlimit limit{};
+  return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 && static_cast<rlim_t>(fd) >= limit.rlim_cur / 2;
 }
 
 }  // namespace
@@ -68,8 +78,8 @@ class Server::Loop {
     // Admission limits the connections, and the acceptor leaves descriptors for storage and peers.
     acceptor_ = std::make_unique<ConnectionAcceptor>(
         setting, std::move(sockets),
-        ConnectionLimits{.connections = INT32_MAX, .kept_descriptors = 256},
-        [this, &handler](int fd) { Post([this, &handler, fd] { Admit(fd, handler); }); });
+        ConnectionLimits{.connections = INT32_MAX, .kept_descriptors = options_.evicts ? 0 : 256},
+        [this, &handler](int fd) { OnAccepted(fd, handler); });
     return absl::OkStatus();
   }
 
@@ -113,6 +123,39 @@ class Server::Loop {
     bool is_ready = false;  // the TLS handshake is complete
   };
   using ClientPosition = std::list<Client>::iterator;
+
+  // Runs on the acceptor's thread.
+  void OnAccepted(int fd, Handler& handler) {
+    std::future<void> has_room;
+    if (options_.evicts) {
+      std::packaged_task<void()> evict([this, fd] { EvictFor(fd); });
+      has_room = evict.get_future();
+      Post(std::move(evict));
+    }
+    Post([this, &handler, fd] { Admit(fd, handler); });
+    if (has_room.valid()) {
+      has_room.wait();  // so that a flood cannot take descriptors faster than they are freed
+    }
+  }
+
+  // Prefers idle connections, but only in the older half, because a new one may be a probe whose
+  // request has not arrived yet.
+  void EvictFor(int fd) {
+    const size_t limit =
+        AreDescriptorsShortAt(fd) ? kMaxConnectionsWhenShort : options_.max_connections;
+    std::vector<Connection*> open;
+    for (const Client& client : clients_) {
+      if (client.connection->stream().is_open()) {
+        open.push_back(client.connection.get());
+      }
+    }
+    std::stable_partition(open.begin(), open.begin() + std::ssize(open) / 2,
+                          [](const Connection* connection) { return connection->is_idle(); });
+    // Closing only one would free a low descriptor, which hides a shortage from the next accept.
+    for (size_t i = 0; i + limit <= open.size(); ++i) {
+      open[i]->Close("");
+    }
+  }
 
   void Admit(int fd, Handler& handler) {
     Client client;

@@ -24,6 +24,10 @@ class Server {
  public:
   using Task = absl::AnyInvocable<void()>;
 
+  // The limit of an evicting server while half of the process's descriptors are in use, because
+  // storage needs the rest.
+  static constexpr size_t kMaxConnectionsWhenShort = 32;
+
   struct Options {
     // Such as "etcd". The setting is NAME-listener, and the name also labels the log and budgets.
     std::string name;
@@ -31,6 +35,8 @@ class Server {
     std::shared_ptr<const CertificateFolder> certificates;  // null for plaintext
     size_t max_connections = 10'000;
     std::string max_connections_setting;
+    // If true, a new connection at the limit replaces an old one instead of being refused.
+    bool evicts = false;
     BudgetRegistry* budgets = nullptr;  // optional
     Limits limits;
     // Regularly receives the connected clients' certificate that expires first, on the loop.

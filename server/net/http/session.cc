@@ -7,7 +7,7 @@ namespace kvorum::http {
 std::unique_ptr<Session> NewSession(const Session::Context& context, std::string_view first_bytes) {
   // A client of HTTP/2 starts with this reserved method, with or without TLS.
   constexpr std::string_view kPreface = "PRI ";
-  if (first_bytes.starts_with(kPreface)) {
+  if (first_bytes.starts_with(kPreface) && context.limits.keeps_alive) {
     return NewHttp2Session(context);
   }
   return kPreface.starts_with(first_bytes) ? nullptr : NewHttp1Session(context);

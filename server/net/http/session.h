@@ -39,6 +39,8 @@ class Session {
 
   // Returns false while the owner should not read from the client.
   virtual bool wants_input() const = 0;
+  // Returns false while the session waits for the head of a request.
+  virtual bool has_request() const { return true; }
   // Returns true once the owner should close the connection after sending what it has.
   virtual bool is_done() const = 0;
   // Returns the memory that waits for the client to read.

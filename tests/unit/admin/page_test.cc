@@ -26,14 +26,21 @@ HttpEndpoint::Pages TestPages() {
   return pages;
 }
 
-std::string Get(const std::string& path, const std::string& host) {
-  return HttpEndpoint::Respond(TestPages(), "GET " + path + " HTTP/1.1\r\nhost:  " + host + " ");
+// Returns the status and the headers in HTTP's notation, followed by the body.
+std::string Get(const std::string& path, const std::string& host,
+                const HttpEndpoint::Pages& pages = TestPages()) {
+  const HttpEndpoint::Answer answer = pages.at(path)({.host = host});
+  std::string text = std::to_string(answer.status) + " \r\n";
+  for (const http::Header& header : answer.headers) {
+    text.append(header.name).append(": ").append(header.value).append("\r\n");
+  }
+  return text + answer.body;
 }
 
 TEST(PageTest, ServesItsFilesWithHeadersThatLetNothingElseIn) {
   for (const std::string path : {"/", "/page.js", "/page.css", "/api/overview"}) {
     const std::string answer = Get(path, "127.0.0.1:7402");
-    EXPECT_THAT(answer, StartsWith("HTTP/1.1 200 ")) << path;
+    EXPECT_THAT(answer, StartsWith("200 ")) << path;
     EXPECT_THAT(answer, HasSubstr("\r\nContent-Security-Policy: default-src 'none'; ")) << path;
     EXPECT_THAT(answer, HasSubstr("\r\nX-Content-Type-Options: nosniff\r\n")) << path;
   }
@@ -45,23 +52,21 @@ TEST(PageTest, ServesItsFilesWithHeadersThatLetNothingElseIn) {
 TEST(PageTest, AnswersToItsOwnNamesOnly) {
   for (const std::string host : {"127.0.0.1:7402", "10.1.2.3", "[::1]:7402", "LOCALHOST:80",
                                  "controller-1.example:7402", "Controller-1.Example"}) {
-    EXPECT_THAT(Get("/api/overview", host), StartsWith("HTTP/1.1 200 ")) << host;
+    EXPECT_THAT(Get("/api/overview", host), StartsWith("200 ")) << host;
   }
   for (const std::string host : {"", ":", "[", "[]:7402", "evil.example", "evil.example:7402",
                                  "localhost.evil.example", "127.0.0.1.evil.example:7402"}) {
     const std::string answer = Get("/api/overview", host);
-    EXPECT_THAT(answer, StartsWith("HTTP/1.1 421 Misdirected Request\r\n")) << host;
+    EXPECT_THAT(answer, StartsWith("421 ")) << host;
     EXPECT_THAT(answer, Not(HasSubstr("for others"))) << host;
   }
-  EXPECT_THAT(HttpEndpoint::Respond(TestPages(), "GET / HTTP/1.1"), StartsWith("HTTP/1.1 421 "));
 }
 
 TEST(PageTest, SaysWhyThereIsNoAnswer) {
   HttpEndpoint::Pages pages;
   AddPage([] { return absl::UnavailableError("this controller is stopping"); }, {}, pages);
-  const std::string answer =
-      HttpEndpoint::Respond(pages, "GET /api/overview HTTP/1.1\r\nHost: localhost");
-  EXPECT_THAT(answer, StartsWith("HTTP/1.1 503 "));
+  const std::string answer = Get("/api/overview", "localhost", pages);
+  EXPECT_THAT(answer, StartsWith("503 "));
   EXPECT_THAT(answer, HasSubstr("this controller is stopping"));
 }
 

@@ -12,6 +12,8 @@
 #include <list>
 
 #include "server/config/listeners.h"
+#include "server/net/http/client.h"
+#include "server/net/listening_sockets.h"
 
 namespace kvorum {
 namespace {
@@ -46,6 +48,7 @@ class Client {
     EXPECT_EQ(::send(fd_, text.data(), text.size(), MSG_NOSIGNAL),
               static_cast<ssize_t>(text.size()));
   }
+  void EndWriting() { ::shutdown(fd_, SHUT_WR); }
   // Everything until the server closes.
   std::string ReadAll() {
     std::string text;
@@ -99,16 +102,17 @@ TEST(HttpEndpointTest, SendsAnAnswerLargerThanTheSocketTakesAtOnce) {
   ASSERT_TRUE(endpoint.ok()) << endpoint.status();
   Client client(port);
   client.Send("GET /large HTTP/1.1\r\n\r\n");
+  client.EndWriting();  // as nc does
   EXPECT_GT(client.ReadAll().size(), size_t{4 << 20});
 }
 
-TEST(HttpEndpointTest, ClosesARequestThatIsTooLarge) {
+TEST(HttpEndpointTest, RefusesARequestThatIsTooLarge) {
   const uint16_t port = ReservePort();
   const auto endpoint = HttpEndpoint::Start(Loopback(port), TestPages());
   ASSERT_TRUE(endpoint.ok()) << endpoint.status();
   Client client(port);
-  client.Send("GET /" + std::string(2 * HttpEndpoint::kMaxRequestBytes, 'x'));
-  EXPECT_EQ(client.ReadAll(), "");
+  client.Send("GET /" + std::string(2 * http::Limits().head_bytes, 'x'));
+  EXPECT_THAT(client.ReadAll(), StartsWith("HTTP/1.1 431 "));
 }
 
 TEST(HttpEndpointTest, IdleConnectionsDoNotBlockOthersNorTheEnd) {
@@ -214,7 +218,7 @@ TEST(HttpEndpointTest, ReleasesIdleConnectionsOnceDescriptorsAreShort) {
   const DescriptorLimit tight(300);
   EXPECT_THAT(Get(port, "/livez"), EndsWith("ok\n"));
   idle.remove_if([](const Client& client) { return client.IsClosedByServer(); });
-  EXPECT_LE(idle.size(), HttpEndpoint::kMaxConnectionsWhenShort);
+  EXPECT_LE(idle.size(), http::Server::kMaxConnectionsWhenShort);
 }
 
 TEST(HttpEndpointTest, ProbesAreServedWhileEveryConnectionWaitsForASlowPage) {
@@ -249,14 +253,55 @@ TEST(HttpEndpointTest, TakenPortIsAnErrorThatNamesIt) {
 }
 
 TEST(HttpEndpointTest, AnswersOnlyWhatItUnderstands) {
-  const HttpEndpoint::Pages pages = TestPages();
-  EXPECT_THAT(HttpEndpoint::Respond(pages, "GET /livez?verbose=1 HTTP/1.1"), EndsWith("ok\n"));
-  EXPECT_THAT(HttpEndpoint::Respond(pages, "HEAD /livez HTTP/1.1"), EndsWith("\r\n\r\n"));
-  EXPECT_THAT(HttpEndpoint::Respond(pages, "GET /other HTTP/1.1"), StartsWith("HTTP/1.1 404 "));
-  EXPECT_THAT(HttpEndpoint::Respond(pages, "POST /livez HTTP/1.1"), StartsWith("HTTP/1.1 405 "));
+  const uint16_t port = ReservePort();
+  const auto endpoint = HttpEndpoint::Start(Loopback(port), TestPages());
+  ASSERT_TRUE(endpoint.ok()) << endpoint.status();
+  const auto respond = [port](const std::string& head) {
+    Client client(port);
+    client.Send(head + "\r\n\r\n");
+    return client.ReadAll();
+  };
+  EXPECT_THAT(respond("HEAD /livez HTTP/1.1"), EndsWith("\r\n\r\n"));
+  EXPECT_THAT(respond("GET /other HTTP/1.1"), StartsWith("HTTP/1.1 404 "));
+  EXPECT_THAT(respond("POST /livez HTTP/1.1"), StartsWith("HTTP/1.1 405 "));
   for (const std::string head : {"", " ", "GET", "GET /livez", "\r\n", "PRI * HTTP/2.0"}) {
-    EXPECT_THAT(HttpEndpoint::Respond(pages, head), StartsWith("HTTP/1.1 400 ")) << head;
+    EXPECT_THAT(respond(head), StartsWith("HTTP/1.1 400 ")) << head;
   }
+}
+
+TEST(HttpEndpointTest, APageGetsItsHostAndQueryAndSetsHeaders) {
+  static constexpr http::Header kMore[] = {{"Cache-Control", "no-store"}};
+  const auto echo = [](const HttpEndpoint::Request& request) {
+    return HttpEndpoint::Answer{
+        .body = std::string(request.host) + " " + std::string(request.query), .headers = kMore};
+  };
+  const uint16_t port = ReservePort();
+  const auto endpoint = HttpEndpoint::Start(Loopback(port), {{"/echo", echo}});
+  ASSERT_TRUE(endpoint.ok()) << endpoint.status();
+  Client client(port);
+  client.Send("GET /echo?a=b HTTP/1.1\r\nhost:  c:1 \r\n\r\n");
+  const std::string answer = client.ReadAll();
+  EXPECT_THAT(answer, HasSubstr("\r\nCache-Control: no-store\r\n"));
+  EXPECT_THAT(answer, EndsWith("\r\n\r\nc:1 a=b"));
+}
+
+TEST(HttpEndpointTest, TheClientReturnsTheResponseOrWhyThereIsNone) {
+  const uint16_t port = ReservePort();
+  const auto get = [port](Duration limit) {
+    return http::Get("127.0.0.1", port, "/readyz", limit);
+  };
+  EXPECT_THAT(get(std::chrono::seconds(60)).status().ToString(), HasSubstr("refused"));
+  {
+    const auto silent = ListeningSockets::Open("silent", Loopback(port));
+    ASSERT_TRUE(silent.ok()) << silent.status();
+    EXPECT_THAT(get(std::chrono::milliseconds(50)).status().ToString(), HasSubstr("timed out"));
+  }
+  const auto endpoint = HttpEndpoint::Start(Loopback(port), TestPages());
+  ASSERT_TRUE(endpoint.ok()) << endpoint.status();
+  const absl::StatusOr<http::Reply> reply = get(std::chrono::seconds(60));
+  ASSERT_TRUE(reply.ok()) << reply.status();
+  EXPECT_EQ(reply->status, 503U);
+  EXPECT_EQ(reply->body, "no\n");
 }
 
 }  // namespace
