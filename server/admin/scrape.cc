@@ -22,7 +22,7 @@ std::string_view DiskStateOf(const v1::DescribeNodeResponse& waiting) {
 
 }  // namespace
 
-HttpEndpoint::Answer AnswerScrape(const ServerConfig& config, const rpc::Security& security,
+HttpEndpoint::Answer AnswerScrape(const rpc::Security& security,
                                   const v1::DescribeNodeResponse& self, MetricSnapshot page) {
   AddSecurity(security, page);
   page.Add("kvorum_build_info", 1, {{"version", KVORUM_VERSION}});
@@ -34,12 +34,11 @@ HttpEndpoint::Answer AnswerScrape(const ServerConfig& config, const rpc::Securit
   return {.content_type = "text/plain; version=0.0.4", .body = page.ToText()};
 }
 
-HttpEndpoint::Answer AnswerScrapeOfWaiting(const ServerConfig& config,
-                                           const rpc::Security& security,
+HttpEndpoint::Answer AnswerScrapeOfWaiting(const rpc::Security& security,
                                            const v1::DescribeNodeResponse& self,
                                            MetricSnapshot page) {
   page.AddStates("kvorum_disk_state", kDiskStates, DiskStateOf(self));
-  return AnswerScrape(config, security, self, std::move(page));
+  return AnswerScrape(security, self, std::move(page));
 }
 
 }  // namespace kvorum

@@ -21,10 +21,10 @@ constexpr Duration kAnswerGrace = std::chrono::milliseconds(2000);
 
 absl::Status WaitingListeners::Start(const ServerConfig& config,
                                      ConnectionAcceptor::Handler kafka) {
-  const auto scrape = [this, config] {
+  const auto scrape = [this] {
     MetricSnapshot page;
     metrics_.AddTo(page);
-    return AnswerScrapeOfWaiting(config, *security_, host_.Describe(), std::move(page));
+    return AnswerScrapeOfWaiting(*security_, host_.Describe(), std::move(page));
   };
   server_ = std::make_unique<rpc::WaitingServer>(
       host_, health_, security_, SuperUserCheckOf(config.security, refusals_),

@@ -446,7 +446,7 @@ HttpEndpoint::Answer Daemon::Scrape() {
   page.Add("kvorum_kafka_loop_delay_seconds", std::chrono::duration<double>(kafka.delay).count());
   AddEtcdMetrics(etcd_ == nullptr ? etcd::EtcdListener::Numbers() : etcd_->numbers(), page);
   page.Add("kvorum_log_bytes", BytesOfFiles(LogDirectory(config_.data_dir)));
-  return AnswerScrape(config_, *security_, host_->Describe(), std::move(page));
+  return AnswerScrape(*security_, host_->Describe(), std::move(page));
 }
 
 void Daemon::LogState() {
