@@ -165,9 +165,7 @@ func (e Entries) DeletePrefix(ctx context.Context, prefix string, options ...Wri
 func (e Entries) deleteGroup(ctx context.Context, keys []string, options []WriteOption) (count int, err error) {
 	if settings := settingsOf(options); !settings.expectsOneEntry() {
 		result, err := e.Transaction().requireAll("", settings).Delete(keys...).commitOne(ctx)
-		if !hasReason(err, v1.ErrorReason_INVALID_REQUEST) { // from a controller that lacks the operation
-			return int(result.DeletedCount), err
-		}
+		return int(result.DeletedCount), err
 	}
 	for _, key := range keys {
 		if existed, err := e.Delete(ctx, key, options...); err != nil {

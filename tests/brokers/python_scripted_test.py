@@ -11,7 +11,6 @@ from from_clone import kvorum, put, registration, v1
 from harness import CALL_TIMEOUT_S, wait_for
 
 LOST = object()  # the call ends as if its connection had broken
-REUSED = (grpc.StatusCode.INVALID_ARGUMENT, "REQUEST_ID_REUSED")
 
 
 class Script(grpc.GenericRpcHandler):
@@ -163,19 +162,14 @@ class ScriptedTest(unittest.TestCase):
         options = [each.options for each in self.sent("Put", v1.PutEntryRequest)]
         return [each.first_attempt_age_ms if each.HasField("first_attempt_age_ms") else None for each in options]
 
-    def test_a_retry_carries_its_age_unless_an_older_controller_rejects_it(self):
-        self.connect(Put=[LOST, REUSED, v1.PutEntryResponse()]).put("key", b"value")
-        self.assertEqual([age is not None for age in self.ages_sent()], [False, True, False])
+    def test_a_retry_carries_its_age(self):
+        self.connect(Put=[LOST, v1.PutEntryResponse()]).put("key", b"value")
+        self.assertEqual([age is not None for age in self.ages_sent()], [False, True])
 
     def test_the_age_includes_the_attempts_of_the_application(self):
         request = v1.PutEntryRequest(key="key", options={"first_attempt_age_ms": 60_000})
         self.connect(Put=[LOST, v1.PutEntryResponse()]).put_entry(request)
         self.assertEqual([age >= 60_000 for age in self.ages_sent()], [True, True])
-
-    def test_a_retry_that_an_older_controller_may_have_executed_is_unknown(self):
-        with self.assertRaises(kvorum.CallError) as lost:
-            self.connect(Put=[LOST, LOST, REUSED]).put("key", b"value")
-        self.assertEqual(lost.exception.outcome, "unknown")
 
     def test_a_lost_write_without_an_id_is_not_repeated(self):
         with self.assertRaises(kvorum.CallError) as lost:

@@ -16,7 +16,6 @@ from harness import CALL_TIMEOUT_S, TOP, Quorum
 sys.path.insert(0, str(TOP / "client/python"))
 import kvorum  # noqa: E402
 from kvorum import v1  # noqa: E402
-from kvorum.errors import ErrorInfo, Status  # noqa: E402
 
 BIN = Path(sys.argv.pop(1))
 
@@ -62,7 +61,7 @@ class RealTest(unittest.TestCase):
 
 
 class OlderController(grpc.GenericRpcHandler):
-    """Ignores the selection of a list, and knows no operation that deletes several keys."""
+    """Ignores the selection of a list."""
 
     def service(self, details):
         handler = getattr(self, details.method.rpartition("/")[2].lower(), None)
@@ -71,18 +70,9 @@ class OlderController(grpc.GenericRpcHandler):
     def list(self, _request, _context):
         return v1.ListEntriesResponse(entries=[{"key": "a1", "version": 5}, {"key": "a2"}]).SerializeToString()
 
-    def delete(self, _request, _context):
-        return b""
-
-    def commit(self, _request, context):
-        info = ErrorInfo(domain="kvorum", reason="INVALID_REQUEST", metadata={"outcome": "not_executed"})
-        status = Status(details=[{"type_url": "/google.rpc.ErrorInfo", "value": info.SerializeToString()}])
-        context.set_trailing_metadata([("grpc-status-details-bin", status.SerializeToString())])
-        context.abort(grpc.StatusCode.INVALID_ARGUMENT, "the operation is empty")
-
 
 class OlderControllerTest(unittest.TestCase):
-    def test_new_options_fail_and_the_other_calls_work(self):
+    def test_an_ignored_selection_is_an_error(self):
         server = grpc.server(ThreadPoolExecutor(2), [OlderController()])
         client = self.enterContext(kvorum.Client(f"127.0.0.1:{server.add_insecure_port('127.0.0.1:0')}"))
         server.start()
@@ -92,7 +82,6 @@ class OlderControllerTest(unittest.TestCase):
         page = client.scan("a")
         self.assertEqual(page.entries[0], kvorum.StoredEntry("a1", version=5, created_version=5, write_count=1))
         self.assertRaisesRegex(ValueError, "cannot be a condition", client.transaction().require_unchanged, page)
-        self.assertEqual(client.delete_prefix("a"), 2)
 
 
 if __name__ == "__main__":

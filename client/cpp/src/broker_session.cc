@@ -45,14 +45,12 @@ class BrokerSession::Hold {
 
   const std::shared_ptr<grpc::Channel>& channel() const { return channel_; }
   bool is_over() const { return is_over_; }
-  bool is_unknown() const { return is_unknown_; }  // to a server of an earlier release
 
  private:
   void AwaitEnd() {
     void* tag = nullptr;
     bool ok = false;
     queue_.Next(&tag, &ok);
-    is_unknown_ = IsUnimplemented(status_);
     is_over_ = true;
     queue_.Shutdown();
     while (queue_.Next(&tag, &ok)) {
@@ -67,7 +65,6 @@ class BrokerSession::Hold {
   grpc::Status status_;
   std::unique_ptr<grpc::ClientAsyncResponseReader<v1::HoldSessionResponse>> reader_;
   std::atomic<bool> is_over_ = false;
-  std::atomic<bool> is_unknown_ = false;
   std::thread thread_;
 };
 
@@ -353,9 +350,6 @@ void BrokerSession::Heartbeat() {
 // After a heartbeat was answered, on the connection that it took, unless a call is open there. One
 // that ended is made again with the next heartbeat.
 void BrokerSession::KeepHold() {
-  if (hold_ != nullptr && hold_->is_unknown()) {
-    return;
-  }
   const std::shared_ptr<Endpoints>& endpoints = client_.endpoints();
   std::shared_ptr<grpc::Channel> channel =
       endpoints->Connect(endpoints->Preferred(), Clock::now() + options_.call_timeout);

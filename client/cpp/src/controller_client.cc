@@ -57,12 +57,8 @@ void PlanRetryAge(v1::WriteOptions& options, CallPlan& plan) {
         TimePoint::Steady::now() -
         std::chrono::milliseconds(std::min(options.first_attempt_age_ms(), kLongestAgeMs));
   }
-  plan.set_first_attempt_age = [&options](std::optional<std::chrono::milliseconds> age) {
-    if (age.has_value()) {
-      options.set_first_attempt_age_ms(age->count());
-    } else {
-      options.clear_first_attempt_age_ms();
-    }
+  plan.set_first_attempt_age = [&options](std::chrono::milliseconds age) {
+    options.set_first_attempt_age_ms(age.count());
   };
 }
 

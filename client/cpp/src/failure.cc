@@ -51,10 +51,6 @@ bool IsDenial(const CallError& error) {
 
 bool IsTimeout(const CallError& error) { return error.code == grpc::StatusCode::DEADLINE_EXCEEDED; }
 
-bool IsUnimplemented(const grpc::Status& status) {
-  return status.error_code() == grpc::StatusCode::UNIMPLEMENTED;
-}
-
 grpc::Status NoAnswerInTime() { return {grpc::StatusCode::DEADLINE_EXCEEDED, "no answer in time"}; }
 
 CallError AsUnknownOutcome(CallError error) {

@@ -26,7 +26,6 @@ bool IsRefusal(grpc::StatusCode code);
 bool IsRefusal(const grpc::Status& status);
 bool IsDenial(const CallError& error);
 bool IsTimeout(const CallError& error);
-bool IsUnimplemented(const grpc::Status& status);
 
 // Returns the status of a call that this client has ended at its deadline.
 grpc::Status NoAnswerInTime();

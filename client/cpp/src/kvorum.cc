@@ -184,7 +184,7 @@ Result<bool> Kvorum::Delete(std::string key, const WriteConditions& conditions) 
   if (conditions.ttl.has_value()) {
     return ArgumentError("a deletion cannot have a time to live");
   }
-  // Transaction::Delete cannot expect a version, and an older controller refuses it.
+  // Transaction::Delete cannot expect a version.
   Transaction write = Conditional(key, conditions);
   v1::DeleteEntryRequest& request = *write.request_.add_operations()->mutable_delete_entry();
   request.set_namespace_(options_.name_space);
@@ -363,20 +363,7 @@ Result<int64_t> Kvorum::DeleteKeys(const std::vector<std::string>& keys, const L
     name.set_namespace_(options_.name_space);
     name.set_key(key);
   }
-  const Result<CommitResult> committed = std::move(group).Commit();
-  if (committed.ok() || committed.error().reason != v1::INVALID_REQUEST) {
-    return DeletedCountOf(committed);
-  }
-  // An older controller does not know the operation.
-  int64_t count = 0;
-  for (const std::string& key : keys) {
-    const Result<bool> deleted = Delete(key, {.guard = guard});
-    if (!deleted.ok()) {
-      return deleted.error();
-    }
-    count += *deleted ? 1 : 0;
-  }
-  return count;
+  return DeletedCountOf(std::move(group).Commit());
 }
 
 Result<v1::ListEntriesResponse> Kvorum::ReadPages(const ScanOptions& options, bool count_only) {

@@ -122,12 +122,9 @@ size_t PartitionTable::SetRevoked(const std::set<int64_t>& tokens, Time now) {
   return held;
 }
 
-// A controller of release 0.3 does not tell ended claims from others. Its grants have no partition
-// count.
 void PartitionTable::EndClaims(const std::function<bool(int64_t)>& has_ended) {
   for (auto& [key, row] : rows_) {
-    if (row.current.has_value() && row.current->shard.partition_count > 0 &&
-        has_ended(row.current->token)) {
+    if (row.current.has_value() && has_ended(row.current->token)) {
       row.current->has_claim = false;
     }
   }

@@ -102,18 +102,10 @@ class CallLoop {
   }
 
   grpc::Status SendWithAge(const std::shared_ptr<grpc::Channel>& channel, TimePoint start) {
-    if (!first_lost_.has_value() || !plan_.set_first_attempt_age) {
-      return Send(channel, AttemptEnd(start));
+    if (first_lost_.has_value() && plan_.set_first_attempt_age) {
+      plan_.set_first_attempt_age(std::chrono::ceil<milliseconds>(start - *first_lost_));
     }
-    ++ages_sent_;
-    plan_.set_first_attempt_age(std::chrono::ceil<milliseconds>(start - *first_lost_));
-    grpc::Status status = Send(channel, AttemptEnd(start));
-    if (status.ok() || ParseStatus(status).reason != v1::REQUEST_ID_REUSED) {
-      return status;
-    }
-    // An older controller knows the id, but treats the age as part of the body.
-    plan_.set_first_attempt_age(std::nullopt);
-    return Send(channel, AttemptEnd(Clock::now()));
+    return Send(channel, AttemptEnd(start));
   }
 
   TimePoint AttemptEnd(TimePoint start) const {
@@ -140,9 +132,7 @@ class CallLoop {
     // Only a controller's final answer settles the outcome of a lost attempt.
     const bool is_settled = error.from_server() && Classify(error) != Failure::kTransient &&
                             error.reason != v1::REQUEST_TIMED_OUT;
-    // An older controller may have executed a previous retry, with its age as part of the body.
-    const bool may_be_own = error.reason == v1::REQUEST_ID_REUSED && ages_sent_ > 1;
-    if ((got_lost_ && !is_settled) || may_be_own) {
+    if (got_lost_ && !is_settled) {
       return AsUnknownOutcome(std::move(error));
     }
     return error;
@@ -194,7 +184,6 @@ class CallLoop {
   milliseconds attempt_timeout_;
   std::optional<TimePoint> first_lost_;  // the start of the first attempt with an unknown outcome
   bool forwards_;  // there is only one address, or a follower has refused the call
-  int ages_sent_ = 0;
   int attempt_count_ = 0;
   bool got_lost_ = false;  // an attempt may have been carried out
 };

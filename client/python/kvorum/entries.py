@@ -158,13 +158,8 @@ async def delete_prefix(client: Caller, prefix: str, *, namespace: str = "",
 
 async def _delete_group(client: Caller, namespace: str, keys: list[str], guard: v1.Precondition | None) -> int:
     request = v1.DeleteEntriesRequest(names=[v1.EntryKey(namespace=namespace, key=key) for key in keys])
-    try:
-        result = await _commit(client, [] if guard is None else [guard], v1.Operation(delete_entries=request))
-        return int(result.delete_entries.deleted_count)
-    except CallError as error:
-        if error.reason != "INVALID_REQUEST":  # from a controller that lacks the operation
-            raise
-    return sum([await delete(client, key, namespace=namespace, guard=guard) for key in keys])
+    result = await _commit(client, [] if guard is None else [guard], v1.Operation(delete_entries=request))
+    return int(result.delete_entries.deleted_count)
 
 
 async def list_prefix(client: Caller, prefix: str = "", *, namespace: str = "") -> list[KeyValue]:

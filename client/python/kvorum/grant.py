@@ -24,7 +24,7 @@ class Shard(NamedTuple):
 
     topic: str
     partition: int
-    partition_count: int  # of the topic; 0 if the controller is of release 0.3
+    partition_count: int  # of the topic
 
 
 class LossEvent(Event):

@@ -182,12 +182,9 @@ class PartitionTable:
         return sum(each.grant.token in tokens for each in self._tenures()) if tokens else 0
 
     def end_claims(self, tokens: set[int]) -> None:
-        """Notes the claims that the controller no longer holds.
-
-        A controller of release 0.3 does not tell these from others. Its grants have no partition count.
-        """
+        """Notes the claims that the controller no longer holds."""
         for tenure in self._tenures() if tokens else ():
-            if tenure.grant.token in tokens and tenure.shard.partition_count:
+            if tenure.grant.token in tokens:
                 tenure.has_claim = False
 
     def set_incoming(self, shards: ShardSets, standbys: ShardSets) -> None:

@@ -44,7 +44,6 @@ class RetryAge:
     """Keeps WriteOptions.first_attempt_age_ms current in the attempts of one call."""
 
     def __init__(self, plan: Plan) -> None:
-        self.times_sent = 0
         self._message = plan.message
         self._first_lost: float | None = None
         if self._message is not None and self._message.options.HasField("first_attempt_age_ms"):
@@ -59,12 +58,7 @@ class RetryAge:
 
     def request_with_age(self) -> bytes:
         assert self._first_lost is not None
-        self.times_sent += 1
         self._message.options.first_attempt_age_ms = math.ceil((time.monotonic() - self._first_lost) * 1000)
-        return bytes(self._message.SerializeToString())
-
-    def request_without_age(self) -> bytes:
-        self._message.options.ClearField("first_attempt_age_ms")
         return bytes(self._message.SerializeToString())
 
 
@@ -112,9 +106,6 @@ async def run_call(endpoints: Endpoints, plan: Plan) -> tuple[str, bytes]:
         await asyncio.sleep(pause)
         if time.monotonic() >= last_retry:
             break
-    if error.reason == "REQUEST_ID_REUSED" and age.times_sent > 1:
-        # An older controller may have executed a previous retry, with its age as part of the body.
-        raise error._as_unknown_outcome()
     if got_lost and (not error.reason or error.retry in ("other_node", "same_node")):
         raise error._as_unknown_outcome()  # no controller that could know the request has been reached since
     if got_lost and error.reason == "REQUEST_TIMED_OUT":
@@ -130,15 +121,7 @@ async def _attempt(endpoints: Endpoints, endpoint: str, plan: Plan, age: RetryAg
     if plan.kind is Kind.WRITE:  # a dead connection must not use up its only attempt
         await connection.probe(min(plan.deadline, time.monotonic() + MAX_CONNECT_S))
         return await call(plan.request, plan.deadline)
-    request = plan.request
-    if age.is_needed():
-        try:
-            return await call(age.request_with_age(), _attempt_end(plan))
-        except CallError as error:
-            if error.reason != "REQUEST_ID_REUSED":
-                raise
-        request = age.request_without_age()  # an older controller treats the age as part of the body
-    return await call(request, _attempt_end(plan))
+    return await call(age.request_with_age() if age.is_needed() else plan.request, _attempt_end(plan))
 
 
 def _attempt_end(plan: Plan) -> float:

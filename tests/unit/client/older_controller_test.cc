@@ -1,6 +1,5 @@
 // Tests Kvorum against a controller that predates ranges and statistics.
 
-#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "client/kvorum.h"
@@ -20,16 +19,8 @@ class OlderControllerTest : public ::testing::Test {
       }
       return grpc::Status::OK;
     };
-    server_.on_commit = [this](const v1::CommitRequest& request, v1::CommitResponse&) {
-      if (!request.operations(0).has_delete_entry()) {
-        return testing::MakeStatus({grpc::StatusCode::INVALID_ARGUMENT, "INVALID_REQUEST"});
-      }
-      deleted_.push_back(request.operations(0).delete_entry().key());
-      return grpc::Status::OK;
-    };
   }
 
-  std::vector<std::string> deleted_;
   testing::FakeController server_;
   const std::unique_ptr<Kvorum> store_ =
       Kvorum::Connect(server_.endpoint(), {.discovery = MemberDiscovery::kOff}).value();
@@ -46,11 +37,6 @@ TEST_F(OlderControllerTest, APlainScanWorksButIsNoCondition) {
   EXPECT_EQ(page.entries.at(0).write_count, 1);
   EXPECT_FALSE(store_->NewTransaction().RequireUnchanged(page).Put("k", "").Commit().ok());
   EXPECT_EQ(server_.call_count(), 1);
-}
-
-TEST_F(OlderControllerTest, APrefixIsDeletedOneKeyAtATime) {
-  EXPECT_EQ(store_->DeletePrefix("a/").value(), 2);
-  EXPECT_THAT(deleted_, ::testing::ElementsAre("a/1", "a/2"));
 }
 
 }  // namespace

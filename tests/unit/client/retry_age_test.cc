@@ -21,10 +21,6 @@ constexpr int64_t kNoAge = -1;
 grpc::Status Unknown(const std::string& retry = "read_again_first") {
   return testing::MakeStatus({grpc::StatusCode::UNKNOWN, "OUTCOME_UNKNOWN", "unknown", retry});
 }
-grpc::Status Reused() {
-  return testing::MakeStatus(
-      {grpc::StatusCode::INVALID_ARGUMENT, "REQUEST_ID_REUSED", "not_executed", "no"});
-}
 
 class RetryAgeTest : public ::testing::Test {
  protected:
@@ -60,18 +56,6 @@ TEST_F(RetryAgeTest, ARetryThatIsTooOldEndsTheCall) {
   ASSERT_FALSE(answer.ok());
   EXPECT_EQ(answer.error().outcome, Outcome::kUnknown);
   EXPECT_EQ(ages.size(), 2U);
-}
-
-TEST_F(RetryAgeTest, AnOlderControllerGetsTheRetryWithoutItsAge) {
-  EXPECT_TRUE(Put({Unknown(), Reused()}).ok());
-  EXPECT_THAT(ages, ElementsAre(kNoAge, Ge(0), kNoAge));
-}
-
-TEST_F(RetryAgeTest, ARetryThatAnOlderControllerMayHaveExecutedIsUnknown) {
-  const auto answer = Put({Unknown(), Unknown(), Reused(), Reused()});
-  ASSERT_FALSE(answer.ok());
-  EXPECT_EQ(answer.error().reason, v1::OUTCOME_UNKNOWN);
-  EXPECT_EQ(answer.error().outcome, Outcome::kUnknown);
 }
 
 }  // namespace

@@ -32,7 +32,7 @@ struct Grant {
 struct Shard {
   std::string topic;
   int32_t partition = 0;
-  int32_t partition_count = 0;  // of the topic; 0 if the controller is of release 0.3
+  int32_t partition_count = 0;  // of the topic
 
   friend auto operator<=>(const Shard&, const Shard&) = default;
 };

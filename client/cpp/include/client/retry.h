@@ -62,9 +62,8 @@ struct CallPlan {
   std::chrono::milliseconds attempt_timeout{3000};
   // Set: this endpoint only, one attempt.
   std::string pinned_endpoint;
-  // If set, it is called before each attempt with the value of WriteOptions.first_attempt_age_ms,
-  // or with nullopt to omit that field.
-  std::function<void(std::optional<std::chrono::milliseconds>)> set_first_attempt_age = nullptr;
+  // If set, it is called before each attempt with the value of WriteOptions.first_attempt_age_ms.
+  std::function<void(std::chrono::milliseconds)> set_first_attempt_age = nullptr;
   // When the application itself sent an earlier attempt, if it did.
   std::optional<TimePoint> first_attempt = std::nullopt;
   bool prefers_leader = false;  // see CallOptions

@@ -78,13 +78,13 @@ public class FutureTest {
   }
 
   @Test
-  public void retryKeepsItsIdAndDropsTheAgeForAnOlderController() throws Exception {
-    node.answer(LOST, ScriptedController.error(
-        Status.INVALID_ARGUMENT, "REQUEST_ID_REUSED", "not_executed", "no"),
-        PutEntryResponse.getDefaultInstance());
+  public void retryKeepsItsIdAndCarriesItsAge() throws Exception {
+    node.answer(LOST, PutEntryResponse.getDefaultInstance());
     resultOf(node.client.putEntryAsync(putOf("k")));
-    assertTrue(((PutEntryRequest) node.requests.get(1)).getOptions().hasFirstAttemptAgeMs());
-    assertEquals(node.requests.get(0), node.requests.get(2));
+    var first = ((PutEntryRequest) node.requests.get(0)).getOptions();
+    var retry = ((PutEntryRequest) node.requests.get(1)).getOptions();
+    assertTrue(retry.hasFirstAttemptAgeMs());
+    assertEquals(first, retry.toBuilder().clearFirstAttemptAgeMs().build());
   }
 
   @Test

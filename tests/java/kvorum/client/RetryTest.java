@@ -55,24 +55,12 @@ public class RetryTest {
     return ((PutEntryRequest) node.requests.get(attempt)).getOptions();
   }
 
-  private static Object reused() {
-    return ScriptedController.error(
-        Status.INVALID_ARGUMENT, "REQUEST_ID_REUSED", "not_executed", "no");
-  }
-
   @Test
-  public void retryCarriesItsAgeUnlessAnOlderControllerRejectsIt() {
-    node.answer(LOST, reused(), PUT);
+  public void retryCarriesItsAge() {
+    node.answer(LOST, PUT);
     node.client.putEntry(putOf("k"));
     assertFalse(optionsSent(0).hasFirstAttemptAgeMs());
     assertTrue(optionsSent(1).hasFirstAttemptAgeMs());
-    assertEquals(node.requests.get(0), node.requests.get(2));
-  }
-
-  @Test
-  public void retryThatAnOlderControllerMayHaveExecutedIsUnknown() {
-    node.answer(LOST, LOST, reused());
-    assertEquals(Outcome.UNKNOWN, refusal(() -> node.client.putEntry(putOf("k"))).outcome());
   }
 
   @Test

@@ -16,7 +16,6 @@ import java.util.Map;
 import java.util.Set;
 import kvorum.v1.Common.Position;
 import kvorum.v1.Common.ReadOptions;
-import kvorum.v1.EntryOuterClass.DeleteEntryResponse;
 import kvorum.v1.EntryOuterClass.GetEntriesResponse;
 import kvorum.v1.EntryOuterClass.ListEntriesResponse;
 import kvorum.v1.EntryOuterClass.PutEntryResponse;
@@ -51,15 +50,6 @@ public class StoreRequestTest {
     assertEquals(ErrorReason.UNSUPPORTED_VERSION,
         refusal(() -> kv().scan(Range.all().from("b"))).reason());
     assertEquals(ErrorReason.UNSUPPORTED_VERSION, refusal(() -> kv().count(Range.all())).reason());
-  }
-
-  @Test
-  public void olderControllerDeletesAPrefixKeyByKey() {
-    node.answer(parse(ListEntriesResponse.class, "entries { key: 'a' } entries { key: 'ab' }"),
-        ScriptedController.error(Status.INVALID_ARGUMENT, "INVALID_REQUEST", "not_executed", "no"),
-        DeleteEntryResponse.getDefaultInstance());
-    assertEquals(2, kv().deletePrefix("a"));
-    assertEquals(4, node.requests.size());
   }
 
   @Test

@@ -60,13 +60,7 @@ final class AsyncCall<Q extends Message, R extends Message, T> {
     if (result.isDone()) {
       cancelAttempt();
     }
-    then(attempt, this::succeed, error -> {
-      if (loop.dropsAgeAfter(error)) {
-        send(channel);
-      } else {
-        retry(error);
-      }
-    });
+    then(attempt, this::succeed, this::retry);
   }
 
   private void retry(KvorumException error) {

@@ -45,7 +45,6 @@ final class CallLoop<Q extends Message, R extends Message> {
   private int movesSincePause;
   private boolean mayBeExecuted;
   private Long firstLostMillis; // when the first attempt with an unknown outcome began
-  private int agesSent;
   private boolean forwards; // there is only one address, or a follower has refused the call
   private boolean metFollower;
 
@@ -53,7 +52,6 @@ final class CallLoop<Q extends Message, R extends Message> {
   private String endpoint;
   private ManagedChannel channel; // null until it is connected
   private long startMillis;
-  private boolean omitsAge;
 
   CallLoop(Endpoints endpoints, Plan plan, MethodDescriptor<Q, R> method, Q request) {
     this.endpoints = endpoints;
@@ -99,16 +97,8 @@ final class CallLoop<Q extends Message, R extends Message> {
   }
 
   private R send() {
-    while (true) {
-      try {
-        Batcher batcher = batcher();
-        return batcher == null ? attemptOn(channel).run() : batcher.run(attemptOn(channel));
-      } catch (KvorumException error) {
-        if (!dropsAgeAfter(error)) {
-          throw error;
-        }
-      }
-    }
+    Batcher batcher = batcher();
+    return batcher == null ? attemptOn(channel).run() : batcher.run(attemptOn(channel));
   }
 
   /** Returns the endpoint to connect to. */
@@ -116,7 +106,6 @@ final class CallLoop<Q extends Message, R extends Message> {
     endpoint = plan.pinned().isEmpty() ? endpoints.preferred() : plan.pinned();
     channel = null;
     startMillis = nowMillis();
-    omitsAge = false;
     return endpoint;
   }
 
@@ -135,26 +124,13 @@ final class CallLoop<Q extends Message, R extends Message> {
   private Attempt<Q, R> attemptOn(ManagedChannel connected) {
     channel = connected;
     Q sent = request;
-    if (carriesAge()) {
-      var options = optionsOf(request).toBuilder().clearFirstAttemptAgeMs();
-      if (!omitsAge) {
-        agesSent++;
-        options.setFirstAttemptAgeMs(nowMillis() - firstLostMillis);
-      }
+    if (plan.kind() == CallKind.ONCE && firstLostMillis != null) {
+      var options =
+          optionsOf(request).toBuilder().setFirstAttemptAgeMs(nowMillis() - firstLostMillis);
       sent = Messages.with(request, "options", options.build());
     }
     Deadline end = plan.deadline().minimum(Times.after(attemptTimeout));
     return new Attempt<>(endpoints, channel, method, sent, end, forwards);
-  }
-
-  /**
-   * Returns true if the request must be sent again at once, because an older controller knows its
-   * id, but treats the age as part of the body.
-   */
-  boolean dropsAgeAfter(KvorumException error) {
-    boolean drops = carriesAge() && !omitsAge && error.reason() == ErrorReason.REQUEST_ID_REUSED;
-    omitsAge |= drops;
-    return drops;
   }
 
   /** Returns the time of the next attempt, or throws the error if there is none. */
@@ -187,13 +163,7 @@ final class CallLoop<Q extends Message, R extends Message> {
     // Only a final error from a controller settles the outcome of a lost attempt.
     boolean isSettled = error.isFromController() && Failure.classify(error) != Failure.TRANSIENT
         && error.reason() != ErrorReason.REQUEST_TIMED_OUT;
-    // An older controller may have executed a previous retry, with its age as part of the body.
-    isSettled &= error.reason() != ErrorReason.REQUEST_ID_REUSED || agesSent <= 1;
     return mayBeExecuted && !isSettled ? error.asUnknownOutcome() : error;
-  }
-
-  private boolean carriesAge() {
-    return plan.kind() == CallKind.ONCE && firstLostMillis != null;
   }
 
   private static boolean isCancelled() {

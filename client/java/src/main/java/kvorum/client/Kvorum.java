@@ -275,19 +275,7 @@ public final class Kvorum implements AutoCloseable {
   }
 
   private int deleteGroup(List<String> keys) {
-    try {
-      return (int) transaction().deleteAll(keys).commit().results().get(0).deletedCount();
-    } catch (KvorumException e) {
-      if (e.reason() != ErrorReason.INVALID_REQUEST && !e.isUnimplemented()) {
-        throw e;
-      }
-    }
-    // An older controller does not know the operation.
-    int count = 0;
-    for (String key : keys) {
-      count += delete(key) ? 1 : 0;
-    }
-    return count;
+    return (int) transaction().deleteAll(keys).commit().results().get(0).deletedCount();
   }
 
   static <T> Optional<T> ifKeyExists(Supplier<T> call) {

@@ -91,10 +91,6 @@ public final class KvorumException extends RuntimeException {
     return isDenial() || code == Code.INVALID_ARGUMENT || code == Code.UNIMPLEMENTED;
   }
 
-  boolean isUnimplemented() {
-    return code == Code.UNIMPLEMENTED;
-  }
-
   boolean isTimeout() {
     return code == Code.DEADLINE_EXCEEDED;
   }

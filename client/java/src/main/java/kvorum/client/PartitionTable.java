@@ -208,13 +208,10 @@ final class PartitionTable {
     return tenures().filter(tenure -> tenure.revokedAt != null).count();
   }
 
-  /**
-   * Notes the claims that the controller no longer holds. A controller of release 0.3 does not tell
-   * these from others. Its grants have no partition count.
-   */
+  /** Notes the claims that the controller no longer holds. */
   void endClaims(Predicate<Grant> hasEnded) {
     tenures()
-        .filter(tenure -> tenure.shard.partitionCount() > 0 && hasEnded.test(tenure.grant))
+        .filter(tenure -> hasEnded.test(tenure.grant))
         .forEach(tenure -> tenure.hasClaim = false);
   }
 

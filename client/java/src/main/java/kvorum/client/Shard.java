@@ -12,7 +12,7 @@ import kvorum.v1.Broker.PartitionSet;
 /**
  * A partition that a node is about to own. It gives no permission to serve or change the partition.
  *
- * @param partitionCount of the topic; 0 if the controller is of release 0.3
+ * @param partitionCount of the topic
  */
 public record Shard(String topic, int partition, int partitionCount) {
   static final Comparator<Shard> ORDER = Comparator.comparing(Shard::topic)
