@@ -82,15 +82,14 @@ bool HasReplaced(const View& working, const View& old) {
       old.header().applied().generation() == working.header().applied().generation()) {
     return false;
   }
-  // The survivor of `kvorumd recover` keeps its directory id, and earlier releases send no summary.
+  // The survivor of `kvorumd recover` keeps its directory id.
   const auto& voters = working.voters();
   const bool has_survivor =
       std::find_first_of(voters.begin(), voters.end(), old.voters().begin(), old.voters().end(),
                          [](const auto& a, const auto& b) {
                            return a.directory_id() == b.directory_id();
                          }) != voters.end();
-  return has_survivor || !working.has_generation_summary() ||
-         working.generation_summary().is_restored();
+  return has_survivor || working.generation_summary().is_restored();
 }
 
 std::string DescribeSide(const GenerationSide& side) {

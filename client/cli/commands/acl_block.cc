@@ -15,51 +15,6 @@ struct BlockArgs {
   bool deny_on_brokers = false;
 };
 
-// Returns true if the controller is of a release that has no block methods.
-template <typename Response>
-bool LacksBlockMethods(const Result<Response>& answer) {
-  return !answer.ok() && answer.error().code == grpc::StatusCode::UNIMPLEMENTED;
-}
-
-// Returns the request that denies `principal` every operation on every type of resource.
-v1::CreateAclsRequest MakeDenyAll(const CommandContext& context, const std::string& principal,
-                                  bool with_entries) {
-  v1::CreateAclsRequest request;
-  *request.mutable_options() = context.MakeWriteOptions();
-  request.set_all_or_nothing(true);
-  for (int type = v1::ACL_RESOURCE_TYPE_TOPIC; type <= v1::ACL_RESOURCE_TYPE_ENTRY; ++type) {
-    if (!v1::AclResourceType_IsValid(type) ||
-        (type == v1::ACL_RESOURCE_TYPE_ENTRY && !with_entries)) {
-      continue;
-    }
-    v1::AclBinding& binding = *request.add_acls();
-    binding.set_resource_type(static_cast<v1::AclResourceType>(type));
-    binding.set_resource_name(type == v1::ACL_RESOURCE_TYPE_CLUSTER ? "kafka-cluster" : "*");
-    binding.set_pattern_type(v1::ACL_PATTERN_TYPE_LITERAL);
-    binding.set_principal(principal);
-    binding.set_host("*");
-    binding.set_operation(v1::ACL_OPERATION_ALL);
-    binding.set_permission(v1::ACL_PERMISSION_DENY);
-  }
-  return request;
-}
-
-ExitCode BlockOnOlderRelease(const CommandContext& context, const std::string& principal) {
-  context.err << "warning: the controller runs an older release, which does not check the "
-                 "principal, block super-users, or end open sessions and downloads\n";
-  v1::CreateAclsRequest request = MakeDenyAll(context, principal, /*with_entries=*/true);
-  Result<v1::CreateAclsResponse> answer = context.client->CreateAcls(request);
-  if (!answer.ok() && answer.error().reason == v1::UNSUPPORTED_VERSION) {
-    // At that metadata level no ACL can grant access to entries either.
-    request = MakeDenyAll(context, principal, /*with_entries=*/false);
-    answer = context.client->CreateAcls(request);
-  }
-  int next = 0;
-  return Finish(context, answer, [&](const v1::CreateAclsResponse::Result& result) {
-    return fmt::format("created {} {}", result.id(), AclText(request.acls(next++)));
-  });
-}
-
 ExitCode BlockPrincipal(const CommandContext& context, const BlockArgs& args) {
   v1::BlockPrincipalRequest request;
   *request.mutable_options() = context.MakeWriteOptions();
@@ -67,9 +22,6 @@ ExitCode BlockPrincipal(const CommandContext& context, const BlockArgs& args) {
   request.set_deny_on_brokers(args.deny_on_brokers);
   const Result<v1::BlockPrincipalResponse> answer =
       context.client->BlockPrincipal(std::move(request));
-  if (LacksBlockMethods(answer)) {
-    return BlockOnOlderRelease(context, args.principal);
-  }
   const ExitCode code =
       Finish(context, answer, [](const v1::BlockPrincipalResponse::Result& result) {
         return fmt::format("created {} {}", result.id(), AclText(result.binding()));
@@ -96,13 +48,6 @@ Result<v1::UnblockPrincipalResponse> SendUnblock(const CommandContext& context,
 
 ExitCode UnblockPrincipal(const CommandContext& context, const BlockArgs& args) {
   const auto answer = SendUnblock(context, args.principal, context.dry_run);
-  if (LacksBlockMethods(answer)) {
-    return context.Refuse(
-        fmt::format("the controller runs an older release; use `kvorumctl acl delete --principal "
-                    "'{}' --permission deny`",
-                    PlainText(args.principal)),
-        ExitCode::kFailed);
-  }
   if (!answer.ok()) {
     return context.Fail(answer.error());
   }
@@ -156,9 +101,8 @@ ExitCode FinishUndoOfBlock(const CommandContext& context, const std::string& pri
   const auto answer = SendUnblock(context, principal, validate_only);
   if (!answer.ok()) {
     // A filter can name a principal that is too malformed to be blocked.
-    const bool has_no_block =
-        LacksBlockMethods(answer) || answer.error().reason == v1::INVALID_REQUEST;
-    return has_no_block ? ExitCode::kOk : context.Fail(answer.error());
+    return answer.error().reason == v1::INVALID_REQUEST ? ExitCode::kOk
+                                                        : context.Fail(answer.error());
   }
   if (answer->was_blocked() && !context.json()) {
     context.out << (validate_only ? "would unblock " : "unblocked ") << PlainText(principal)

@@ -150,10 +150,7 @@ Result<v1::InitializeRequest> Plan(const std::vector<Member>& members,
 std::optional<CallError> CheckMember(const CommandContext& context, const std::string& endpoint,
                                      const v1::InitializeRequest& request) {
   const auto answer = AskNode(context, endpoint, &Stub::CheckInitialize, request, context.timeout);
-  // Older releases know no such question: they are initialized unasked.
-  const bool is_older = !answer.ok() && (answer.error().code == grpc::StatusCode::UNIMPLEMENTED ||
-                                         answer.error().reason == v1::CLUSTER_NOT_INITIALIZED);
-  return answer.ok() || is_older ? std::nullopt : std::optional(answer.error());
+  return answer.ok() ? std::nullopt : std::optional(answer.error());
 }
 
 // The cluster is there from now on, whether somebody leads it yet or not.

@@ -132,10 +132,9 @@ ExitCode Resume(const CommandContext& context, const RestoreArgs& args) {
     context.out << "the Kafka listener is open; start the brokers\n";
     return ExitCode::kOk;
   }
-  // Older controllers lack this method, and a caller may lack the permission for it.
+  // A caller may lack the permission for this.
   const Result<v1::DescribeKafkaResponse> kafka = context.client->DescribeKafka({});
-  if (!kafka.ok() && kafka.error().code != grpc::StatusCode::UNIMPLEMENTED &&
-      kafka.error().code != grpc::StatusCode::PERMISSION_DENIED) {
+  if (!kafka.ok() && kafka.error().code != grpc::StatusCode::PERMISSION_DENIED) {
     return context.Fail(kafka.error());
   }
   if (kafka.ok() && kafka->enabled()) {
