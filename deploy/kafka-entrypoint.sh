@@ -123,6 +123,12 @@ refuse_unusable_directory() {
     fi
 }
 
+refuse_format_outside_volume() {
+    is_formatted || is_on_volume || [[ ${ALLOW_EPHEMERAL_METADATA:-} == true ]] ||
+        fail "$directory is not on a volume, so the metadata would be lost with the container. Mount a volume" \
+            "there, or set ALLOW_EPHEMERAL_METADATA=true for a disposable cluster."
+}
+
 # Sets `directory` and `overrides`, and checks the directory. The arguments are flags of `kvorumd kafka directory`.
 prepare() {
     local answer
@@ -156,6 +162,7 @@ run() {
         if [[ $word == ?*=* ]]; then export "${word?}"; fi
     done
     prepare_from_variables
+    refuse_format_outside_volume
     if ! is_formatted; then
         kvorumd kafka format --config "$file" --cluster-id="${CLUSTER_ID:-$default_cluster_id}" --ignore-formatted
     fi
@@ -204,7 +211,10 @@ storage() {
         [[ $previous != -c && $previous != --config && $word != --config=* ]] || file=${word#--config=}
         previous=$word
     done
-    [[ -z $file ]] || prepare_from_file "$@"
+    if [[ $file ]]; then
+        prepare_from_file "$@"
+        refuse_format_outside_volume
+    fi
     exec kvorumd kafka format "$@" "${overrides[@]}"
 }
 

@@ -142,7 +142,7 @@ class KafkaEntrypointTest(unittest.TestCase):
         container = Container(self.box, {
             "KAFKA_NODE_ID": 1, "KAFKA_A_B__C___D": "x=y", "KAFKA_WITH-HYPHEN": 1, "KAFKA_HEAP_OPTS": "-Xmx1G",
             "KAFKA_SSL_KEYSTORE_FILENAME": "node.jks", "KAFKA_SSL_KEYSTORE_CREDENTIALS": "password",
-            "KAFKA_SSL_KEY_CREDENTIALS": "missing",
+            "KAFKA_SSL_KEY_CREDENTIALS": "missing", "ALLOW_EPHEMERAL_METADATA": "true",
         }, {
             "/mnt/shared/config": self.volume({"server.properties": mounted + "node.id=7\nlog.dirs=/tmp/\\\n  mine"}),
             "/etc/kafka/secrets": self.volume({"node.jks": "", "password": "store-secret\n"}),
@@ -200,7 +200,7 @@ class KafkaEntrypointTest(unittest.TestCase):
     def test_a_rolling_update_without_volumes_stops_at_the_first_container(self):
         addresses = {1: self.address, 2: self.box.free_address(), 3: self.box.free_address()}
         self.settings["controller.quorum.voters"] = ",".join(f"{node}@{at}" for node, at in addresses.items())
-        container = Container(self.box, self.variables(), {DATA: self.volume()})
+        container = Container(self.box, self.variables(ALLOW_EPHEMERAL_METADATA="true"), {DATA: self.volume()})
         others = []
         for node in 2, 3:
             self.settings["listeners"] = f"CONTROLLER://{addresses[node]}"
@@ -223,6 +223,16 @@ class KafkaEntrypointTest(unittest.TestCase):
         self.assert_refused("has cluster.id=old", {DATA: self.formatted()}, CLUSTER_ID="new")
         self.assert_refused("its owner, user 1000", {DATA: self.formatted()}, user=7400)
         self.assert_refused("is not on a volume", {}, ENTRYPOINT, "check")
+
+    def test_nothing_is_formatted_outside_a_volume(self):
+        self.settings["log.dirs"] = "/tmp/mine"
+        config = self.volume({"c.properties": "".join(f"{key}={value}\n" for key, value in self.settings.items())})
+        container = Container(self.box, self.variables(), {"/config": config})
+        for words in ["controller"], ["kafka-storage", "format", "-t", "mine", "-c", "/config/c.properties"]:
+            process = container.launch(ENTRYPOINT, *words)
+            self.assertEqual(process.wait(), 1, process)
+            self.assertIn("ALLOW_EPHEMERAL_METADATA=true", str(process))
+            self.assertFalse(container.path("/tmp/mine/meta.properties").exists())
 
     def test_unsupported_set_ups_are_refused_by_name(self):
         self.assert_refused("KAFKA_CFG_NODE_ID", {}, KAFKA_CFG_NODE_ID=1, KAFKA_CFG_PROCESS_ROLES="controller",
