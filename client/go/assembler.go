@@ -10,6 +10,7 @@ import (
 // update is a complete snapshot or commit.
 type update struct {
 	isSnapshot   bool
+	mayBeStale   bool // a snapshot that no leader has confirmed
 	hasLeftScope bool
 	records      []*v1.MetadataRecord
 	offsets      []int64 // of a commit's records, on a filtered stream

@@ -20,6 +20,7 @@ type Batch struct {
 	Events     []BatchEvent
 	Position   Position // a watch since this position continues after the batch
 	IsSnapshot bool     // the events are all existing entries, and replace the reader's state
+	MayBeStale bool     // no leader has confirmed this snapshot, so it can lack other clients' writes
 }
 
 // WatchOption changes [Entries.WatchBatches].
@@ -70,7 +71,7 @@ func (e Entries) WatchBatches(ctx context.Context, prefix string, options ...Wat
 }
 
 func toBatch(next *update) Batch {
-	batch := Batch{Position: toPosition(next.position), IsSnapshot: next.isSnapshot}
+	batch := Batch{Position: toPosition(next.position), IsSnapshot: next.isSnapshot, MayBeStale: next.mayBeStale}
 	for i, record := range next.records {
 		if put := record.GetEntry(); put != nil {
 			batch.Events = append(batch.Events, BatchEvent{EventPut, storedFromRecord(put)})

@@ -50,7 +50,7 @@ func TestAWatchBeginsLikeAReadUnlessThereIsNoLeader(t *testing.T) {
 	defer client.Close()
 	client.Put(t.Context(), "a", nil)
 	for batch, err := range client.WatchBatches(t.Context(), "a") {
-		if !batch.IsSnapshot || batch.Position.Offset != 7 {
+		if !batch.IsSnapshot || !batch.MayBeStale || batch.Position.Offset != 7 {
 			t.Error(batch, err)
 		}
 		break

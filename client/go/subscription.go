@@ -129,6 +129,9 @@ func (s *subscription) apply(response *v1.SubscribeResponse) error {
 		if err != nil {
 			return err
 		}
+		if whole != nil && whole.isSnapshot {
+			whole.mayBeStale = s.start.isLocal
+		}
 		if s.isLive {
 			s.start, s.filterID = streamStart{}, s.hello.FilterId
 		}

@@ -51,6 +51,8 @@ class RealTest(unittest.TestCase):
         quorum = self.enterContext(Quorum(BIN))
         client = self.enterContext(kvorum.Client(quorum.endpoints, timeout=CALL_TIMEOUT_S))
         client.put("a", "1")
+        with client.watch_batches("a") as batches:
+            self.assertFalse(next(batches).may_be_stale)
         survivor = quorum.leader() % 3 + 1
         client.get_entry(v1.GetEntryRequest(key="a"), endpoint=quorum.addresses[survivor])
         for node in quorum.nodes.keys() - {survivor}:
@@ -58,6 +60,8 @@ class RealTest(unittest.TestCase):
         with self.assertLogs("kvorum") as logs, client.watch("a") as events:
             self.assertEqual(next(events).text, "1")
         self.assertIn("no leader is reachable", "".join(logs.output))
+        with self.assertLogs("kvorum"), client.watch_batches("a") as batches:
+            self.assertTrue(next(batches).may_be_stale)
 
 
 class OlderController(grpc.GenericRpcHandler):

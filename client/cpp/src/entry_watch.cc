@@ -148,6 +148,7 @@ std::optional<ApplyError> EntryWatch::OnSnapshotRecords(const Records& records) 
 
 void EntryWatch::OnSnapshotEnd(const v1::Position& position) {
   snapshot_.position = position;
+  snapshot_.may_be_stale = watcher_.status().began_unconfirmed;
   std::sort(snapshot_.events.begin(), snapshot_.events.end(),
             [](const BatchEvent& a, const BatchEvent& b) { return a.entry.key < b.entry.key; });
   listener_(std::exchange(snapshot_, {}));

@@ -21,6 +21,7 @@ class Batch:
     events: list[BatchEvent]
     position: v1.Position  # a watch with this `since` continues after the batch
     is_snapshot: bool = False  # the events are all existing entries, and replace the reader's state
+    may_be_stale: bool = False  # no leader has confirmed this snapshot, so it can lack other clients' writes
 
 
 class BatchWatch(EntryFeed[Batch]):
@@ -55,7 +56,8 @@ class BatchWatch(EntryFeed[Batch]):
                 self._items.append(Batch(events, update.position))
         else:
             events, self._incoming = self._incoming, []
-            self._items.append(Batch(sorted(events, key=lambda event: event.entry.key), update.position, True))
+            self._items.append(Batch(sorted(events, key=lambda event: event.entry.key), update.position, True,
+                                     may_be_stale=update is self._subscription._unconfirmed_end))
 
     def _event(self, record: v1.MetadataRecord, offset: int) -> BatchEvent | None:
         if record.HasField("entry") and self._is_watched(record.entry):

@@ -14,7 +14,7 @@ from .loop import Feed
 from .outage import OutageLog, log
 from .retry import backoff
 from .snapshot import copy_of
-from .stream_assembler import BrokenPromise, SnapshotBegin, StreamAssembler, Update
+from .stream_assembler import BrokenPromise, SnapshotBegin, SnapshotEnd, StreamAssembler, Update
 from .stream_start import StreamStart
 
 HELLO_S = 4.0  # longer than a lagging controller waits before it sends GoAway
@@ -43,6 +43,8 @@ class Subscription(Feed[Update]):
         self._broker_epoch: Callable[[], int] = lambda: -1
         self._accepts_snapshots = True  # otherwise it fails if it cannot resume
         self._was_turned_away = False  # by GoAway before any bookmark, as a stale controller does
+        self._is_unconfirmed = False  # the current stream began without a leader
+        self._unconfirmed_end: Update | None = None  # of the last snapshot of such a stream
         self.endpoint = ""  # that serves, or was tried last
         self.last_error = ""  # why the last stream ended
         self.broken_promise_count = 0  # gaps, duplicates and malformed updates, none of which was delivered
@@ -113,8 +115,9 @@ class Subscription(Feed[Update]):
         """Reads one stream to its end. Returns the next endpoint, or "" for any."""
         try:
             connection = await self._endpoints.connect(self.endpoint, math.inf)
-            request = self._next_request(start).SerializeToString()
-            with connection.stream(SUBSCRIBE, request) as stream:
+            request = self._next_request(start)
+            self._is_unconfirmed = request.start.consistency == v1.CONSISTENCY_LOCAL
+            with connection.stream(SUBSCRIBE, request.SerializeToString()) as stream:
                 return await self._read(stream)
         except BrokenPromise as problem:
             self.broken_promise_count += 1
@@ -158,6 +161,8 @@ class Subscription(Feed[Update]):
         for complete in assembler.on_update(update):
             if isinstance(complete, SnapshotBegin) and not self._accepts_snapshots:
                 raise reset_error(complete.reset or v1.Reset())
+            if isinstance(complete, SnapshotEnd) and self._is_unconfirmed:
+                self._unconfirmed_end = complete
             self._updates.append(complete)
         if self._request.resume_any_filter and assembler.is_live and assembler.hello is not None:
             self._request.resume_any_filter, assembler.filter_id = False, assembler.hello.filter_id

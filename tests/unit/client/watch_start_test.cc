@@ -3,11 +3,13 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <future>
 #include <mutex>
 #include <vector>
 
 #include "client/cpp/src/stream_start.h"
+#include "client/kvorum.h"
 #include "client/metadata_watcher.h"
 #include "tests/unit/client/fake_controller.h"
 #include "tests/unit/client/recording_listener.h"
@@ -104,6 +106,26 @@ TEST_F(WatchStartTest, BeginsAfterItsClientsWriteAndWithoutALeaderOnlyWithAWarni
   EXPECT_THAT(warnings, ::testing::HasSubstr("no leader confirmed the start"));
   EXPECT_TRUE(watcher.status().began_unconfirmed);
   EXPECT_EQ(endpoints_->seen().Get()->offset(), 50);
+}
+
+TEST_F(WatchStartTest, OnlyASnapshotThatNoLeaderHasConfirmedMayBeStale) {
+  std::atomic<bool> has_leader = true;
+  Serve([&](const v1::SubscribeRequest& request, testing::FakeStream& stream) {
+    return has_leader || request.start().consistency() == v1::CONSISTENCY_LOCAL
+               ? SendEmptySnapshot(request, stream)
+               : testing::LeaderNotAvailable();
+  });
+  const auto store =
+      Kvorum::Connect(server_.endpoint(), {.discovery = MemberDiscovery::kOff}).value();
+  for (const bool is_confirmed : {true, false}) {
+    has_leader = is_confirmed;
+    std::promise<bool> may_be_stale;
+    std::future<bool> first = may_be_stale.get_future();
+    const auto watch = store->WatchBatches(
+        {}, [&](const EntryBatch& batch) { may_be_stale.set_value(batch.may_be_stale); });
+    ASSERT_TRUE(watch.ok()) << ToText(watch.error());
+    EXPECT_EQ(first.get(), !is_confirmed);
+  }
 }
 
 TEST_F(WatchStartTest, ABrokerDoesNotWaitForALeader) {

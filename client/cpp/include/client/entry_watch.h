@@ -46,6 +46,8 @@ struct EntryBatch {
   std::vector<BatchEvent> events;
   v1::Position position;  // a watch since this position continues after the batch
   bool is_snapshot = false;
+  // No leader has confirmed this snapshot, so it can lack the writes of other clients.
+  bool may_be_stale = false;
 };
 
 using BatchListener = std::function<void(const EntryBatch&)>;

@@ -5,6 +5,7 @@ import static kvorum.client.Fixtures.failureOf;
 import static kvorum.client.Fixtures.parse;
 import static kvorum.client.Fixtures.putOf;
 import static kvorum.client.Fixtures.refusal;
+import static kvorum.v1.Common.Consistency.CONSISTENCY_LOCAL;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertFalse;
 import static org.junit.Assert.assertThrows;
@@ -14,6 +15,7 @@ import io.grpc.Status;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import kvorum.v1.Common.Position;
 import kvorum.v1.Common.ReadOptions;
 import kvorum.v1.EntryOuterClass.GetEntriesResponse;
@@ -33,6 +35,13 @@ public class StoreRequestTest {
 
   private Kvorum kv() {
     return Kvorum.using(node.client);
+  }
+
+  private Batch firstBatch() {
+    var first = new CompletableFuture<Batch>();
+    try (var watch = kv().watchBatches("", first::complete)) {
+      return first.join();
+    }
   }
 
   private SubscribeRequest subscription(int index) {
@@ -78,6 +87,22 @@ public class StoreRequestTest {
         parse(ReadOptions.class, "consistency: CONSISTENCY_LINEARIZABLE min_position {%s}", SINCE),
         subscription(1).getStart());
     assertFalse(subscription(2).hasStart() || subscription(3).hasStart());
+  }
+
+  @Test
+  public void onlyASnapshotThatNoLeaderHasConfirmedMayBeStale() {
+    var snapshot = parse(SubscribeResponse.class, """
+        updates { hello { snapshot_follows: true } }
+        updates { snapshot_end { position { %s } } }""", SINCE);
+    node.answer(Status.UNAVAILABLE.asRuntimeException());
+    try (var log = new CapturedLog()) {
+      var stale = CompletableFuture.supplyAsync(this::firstBatch);
+      eventually(() -> node.requests.stream().anyMatch(request ->
+          ((SubscribeRequest) request).getStart().getConsistency() == CONSISTENCY_LOCAL));
+      node.answer(snapshot);
+      assertTrue(stale.join().mayBeStale());
+      assertFalse(firstBatch().mayBeStale());
+    }
   }
 
   @Test

@@ -21,6 +21,7 @@ final class EntryBatches implements MetadataListener {
   private final Position since; // null if the watch begins with a snapshot
   private final boolean reportsProgress;
   private final Consumer<Batch> listener;
+  private MetadataWatcher watcher; // set before its thread starts
   private boolean hasStarted; // guarded by this
   private Throwable failure; // guarded by this
   private Map<ByteString, Batch.Event> snapshot; // by key; the watcher's thread only
@@ -38,9 +39,12 @@ final class EntryBatches implements MetadataListener {
     request.getFilterBuilder().addKinds("entry").addEntries(range);
     if (since != null) {
       request.setResumeFrom(since).setResumeAnyFilter(true);
-      return new MetadataWatcher(client, request.build(), this).start();
     }
-    var watcher = new MetadataWatcher(client, request.build(), this).start();
+    watcher = new MetadataWatcher(client, request.build(), this);
+    watcher.start();
+    if (since != null) {
+      return watcher;
+    }
     try {
       synchronized (this) {
         if (Times.await(this, Times.after(client.timeout()), () -> hasStarted || failure != null)
@@ -84,7 +88,7 @@ final class EntryBatches implements MetadataListener {
 
   @Override
   public void onSnapshotEnd(Position position) {
-    var batch = new Batch(List.copyOf(snapshot.values()), position, true);
+    var batch = new Batch(List.copyOf(snapshot.values()), position, true, watcher.isUnconfirmed());
     snapshot = null;
     listener.accept(batch);
   }

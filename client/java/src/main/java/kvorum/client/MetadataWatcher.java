@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
+import kvorum.v1.Common.Consistency;
 import kvorum.v1.Common.Position;
 import kvorum.v1.Stream.MetadataUpdate;
 import kvorum.v1.Stream.SubscribeRequest;
@@ -54,6 +55,7 @@ public final class MetadataWatcher implements AutoCloseable {
   private long brokenPromiseCount;
   private boolean wasLive;
   private boolean madeProgress; // on the current stream
+  private boolean isUnconfirmed; // the current stream began without a leader
 
   /**
    * {@code request} sets the filter, the source and, optionally, the position to resume from. With
@@ -147,6 +149,7 @@ public final class MetadataWatcher implements AutoCloseable {
     Duration silence = HELLO_TIMEOUT;
     boolean hasBookmark = false;
     SubscribeRequest sent = nextRequest();
+    isUnconfirmed = sent.getStart().getConsistency() == Consistency.CONSISTENCY_LOCAL;
     while (!closed) {
       SubscribeResponse message;
       try { // excludes the listener, whose own failed calls do not mean that the stream ended
@@ -184,6 +187,11 @@ public final class MetadataWatcher implements AutoCloseable {
       publishProgress();
     }
     return "";
+  }
+
+  /** Only the listener may call this. */
+  boolean isUnconfirmed() {
+    return isUnconfirmed;
   }
 
   private SubscribeRequest nextRequest() {
