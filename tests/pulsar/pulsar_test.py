@@ -32,6 +32,7 @@ OTHER_RELEASES = ("4.0.1", "4.2.4", "5.0.2")
 PULSAR_TEST_COUNT = 124
 START_TIMEOUT_S = 600
 MESSAGES_PER_LEDGER = 5
+BURST = 1500  # ledger ids in a row, at several hundred a second
 
 ZOOKEEPER_SETTINGS = """
 dataDir=zookeeper
@@ -198,20 +199,19 @@ class PulsarTest(unittest.TestCase):
         quorum = self.start_quorum(1)
         generator = java(quorum, "LedgerIds", f"kvorum://{quorum.endpoints}/pulsar", log_level="warn")
 
-        def generate() -> None:
-            for _ in range(10):
-                count = len(generator.find("^id"))
-                print(file=generator.popen.stdin, flush=True)
-                generator.expect("^id", count + 1, timeout=START_TIMEOUT_S)
+        def generate(more: int = 10) -> None:
+            count = len(generator.find("^id"))
+            print("\n" * more, end="", file=generator.popen.stdin, flush=True)
+            generator.expect("^id", count + more, timeout=START_TIMEOUT_S)
 
         def restore_and_generate(backup: Path) -> None:
             quorum.wipe()
             quorum.init("--from-backup", backup, "--trust-backup")
-            generate()
+            generate(BURST)
 
         generate()
         quorum.ctl("backup", "save", quorum.folder / "short")
-        generate()
+        generate(BURST)
         for _ in range(2):
             restore_and_generate(quorum.folder / "short")
         quorum.ctl("entry", "put", "--namespace", "pulsar", "/ledgers/idgen/NEXT", str(2**31 - 5))
@@ -222,6 +222,20 @@ class PulsarTest(unittest.TestCase):
         self.assertEqual(ids[:20], list(range(20)))
         self.assertEqual(ids, sorted(set(ids)))
         self.assertEqual(ids[-1] >> 32, 1)
+
+    def test_two_restores_of_a_fresh_import_share_no_ledger_id(self) -> None:
+        quorum = self.start_quorum(1)
+        quorum.ctl("entry", "put", "--namespace", "pulsar", "/ledgers/idgen/NEXT", "500")
+        quorum.ctl("backup", "save", quorum.folder / "imported")
+        ids = [499]
+        for _ in range(2):
+            quorum.wipe()
+            quorum.init("--from-backup", quorum.folder / "imported", "--trust-backup")
+            generator = java(quorum, "LedgerIds", f"kvorum://{quorum.endpoints}/pulsar", log_level="warn")
+            print(file=generator.popen.stdin, flush=True)
+            ids.append(int(generator.expect("^id (.*)", timeout=START_TIMEOUT_S)))
+            generator.kill()
+        self.assertEqual(ids, sorted(set(ids)))
 
     def test_a_backlog_is_read_in_order_across_a_move_from_zookeeper(self) -> None:
         quorum = self.start_quorum(1)

@@ -3,6 +3,7 @@ package kvorum.pulsar;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import kvorum.client.Committed;
@@ -13,6 +14,7 @@ import kvorum.client.Range;
 import kvorum.client.ScanOptions;
 import kvorum.client.StoredEntry;
 import kvorum.client.Transaction;
+import kvorum.client.WriteResult;
 import kvorum.v1.Error.ErrorReason;
 import org.apache.pulsar.metadata.api.MetadataStoreException;
 import org.slf4j.Logger;
@@ -24,12 +26,16 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Each parent has a counter entry, and a number is the namespace's start plus the counter's
  * earlier writes. When the start moves, all counters are deleted. So a jump also covers the
- * counters that existed only in a lost history. Thread-safe.
+ * counters that existed only in a lost history.
+ *
+ * <p>No number is issued before it is below the limit, which is an origin plus the leader's time in
+ * milliseconds. Every history of a backup has the same origin, so a jump to the current limit skips
+ * the numbers of all of them. Thread-safe.
  */
 final class Sequences {
   private static final Logger LOG = LoggerFactory.getLogger(Sequences.class);
 
-  /** These two are outside the tree, so that they are not listed or deleted with it. */
+  /** These are outside the tree, so that they are not listed or deleted with it. */
   private static final String COUNTER_PREFIX = "sequence:";
   private static final String START_KEY = "sequence-start";
   /** The import of a ZooKeeper dump, or an operator, writes the least start here. */
@@ -39,11 +45,15 @@ final class Sequences {
   /** BookKeeper takes 2^31 ids from one sequence, and then continues below the next HOB node. */
   private static final Pattern LATER_IDS = Pattern.compile("/ledgers/idgen-long/HOB-(\\d{1,10})/");
   private static final int ID_BITS_PER_SEQUENCE = 31;
-  /** A jump allows for 100 numbers a second. A higher rate would use up the short ids sooner. */
-  private static final long MILLIS_PER_NUMBER = 10;
+  /** Its writes tell the leader's time, which is also the time in the other entries. */
+  private static final String CLOCK_KEY = "sequence-clock";
+  /** A namespace can use this many numbers at once before its first jump. */
+  private static final long FIRST_ALLOWANCE = 1_000_000;
+  private static final long NO_ORIGIN = Long.MIN_VALUE;
+  private static final long MAX_WAIT_MS = 30_000;
 
   /** The content of START_KEY, and its version. */
-  private record Start(long number, long generation, long version) {}
+  private record Start(long number, long generation, long origin, long version) {}
 
   private volatile Start start;
 
@@ -59,8 +69,17 @@ final class Sequences {
       Optional<Committed> done = commitIfUnchanged(entries.transaction()
           .requireVersion(START_KEY, known.version).put(COUNTER_PREFIX + parent, ""));
       if (done.isPresent() && done.get().position().getGeneration() == known.generation) {
-        long first = Math.max(known.number - windowOf(parent), 0);
-        return first + done.get().results().get(0).writeCount() - 1;
+        WriteResult counter = done.get().results().get(0);
+        long window = windowOf(parent);
+        long number = Math.max(known.number, window) + counter.writeCount() - 1;
+        long waitMs = timeUntilAllowed(number, known.origin + counter.modifiedMs());
+        try {
+          TimeUnit.MILLISECONDS.sleep(waitMs);
+        } catch (InterruptedException e) {
+          Thread.currentThread().interrupt();
+          throw new MetadataStoreException(e);
+        }
+        return number - window;
       }
       refresh(entries, known);
     }
@@ -81,7 +100,7 @@ final class Sequences {
     long generation = found.position().getGeneration();
     StoredEntry stored = found.entries().get(START_KEY);
     StoredEntry floorEntry = found.entries().get(FLOOR_KEY);
-    Start old = stored == null ? new Start(0, generation, 0) : parseStart(stored);
+    Start old = stored == null ? new Start(0, generation, NO_ORIGIN, 0) : parseStart(stored);
     long floor = floorEntry == null ? 0 : parseNumber(floorEntry, floorEntry.text().strip());
     if (old.number == 0 && floorEntry == null && lacksLedgerCounter(entries)) {
       if (versionOfStart(entries) != old.version) {
@@ -96,40 +115,43 @@ final class Sequences {
       return Optional.of(old);
     }
     Transaction change = entries.transaction().requireVersion(START_KEY, old.version);
-    long number = old.number;
-    if (moves) {
-      Page counters = entries.scan(Range.prefix(COUNTER_PREFIX));
-      number = Math.max(floor, firstUnused(counters, old.number));
-      if (old.generation != generation) {
-        number = jump(old.number, number, stored.modifiedMs());
-      }
-      change.requireUnchanged(counters).deleteRange(Range.prefix(COUNTER_PREFIX));
+    Page counters = entries.scan(Range.prefix(COUNTER_PREFIX));
+    long now = leaderTimeMs(entries);
+    if (!moves) {
+      return write(change, 0, generation, firstUnused(counters, 0) + FIRST_ALLOWANCE - now);
     }
-    return write(change, number, generation);
+    // A lost history may have begun at the floor, but not before the floor was written.
+    long origin =
+        floor > old.number ? Math.max(old.origin, floor - floorEntry.modifiedMs()) : old.origin;
+    long limit = origin + now;
+    long number = Math.max(Math.max(limit, floor), firstUnused(counters, old.number));
+    timeUntilAllowed(number, limit); // a jump by a clock that is behind would be too short
+    change.requireUnchanged(counters).deleteRange(Range.prefix(COUNTER_PREFIX));
+    return write(change, number, generation, origin);
   }
 
-  private static Optional<Start> write(Transaction change, long number, long generation) {
-    change.put(START_KEY, number + " " + Long.toUnsignedString(generation));
+  private static Optional<Start> write(
+      Transaction change, long number, long generation, long origin) {
+    change.put(START_KEY, number + " " + Long.toUnsignedString(generation) + " " + origin);
     return commitIfUnchanged(change).map(done -> {
       LOG.info("The counters of sequential nodes are now relative to {}", number);
-      return new Start(number, generation, done.results().get(done.results().size() - 1).version());
+      long version = done.results().get(done.results().size() - 1).version();
+      return new Start(number, generation, origin, version);
     });
   }
 
-  /**
-   * Returns a start above the numbers of the lost history. The jump follows the clock, because a
-   * fixed one would give the same numbers to two restores of one backup.
-   */
-  private static long jump(long oldStart, long firstUnused, long oldStartMs)
-      throws MetadataStoreException {
-    long ageMs = System.currentTimeMillis() - oldStartMs;
-    if (ageMs <= 0) {
-      throw new MetadataStoreException("this machine's clock is " + Duration.ofMillis(-ageMs)
-          + " behind the time of " + START_KEY + ", so unused ledger ids cannot be chosen after the"
-          + " restore; correct the clock");
+  private static long leaderTimeMs(Kvorum entries) {
+    return entries.transaction().put(CLOCK_KEY, "").commit().results().get(0).modifiedMs();
+  }
+
+  /** Returns the milliseconds until the limit has passed the number, or fails if they are many. */
+  private static long timeUntilAllowed(long number, long limit) throws MetadataStoreException {
+    if (number - limit > MAX_WAIT_MS) {
+      throw new MetadataStoreException("the next ledger id is " + Duration.ofMillis(number - limit)
+          + " ahead of the leader's clock, so it could be issued again after a restore; correct the"
+          + " clock, or put a number above every used ledger id into " + FLOOR_KEY);
     }
-    long allowance = ageMs / MILLIS_PER_NUMBER;
-    return Math.max(oldStart + allowance, firstUnused + allowance / 2);
+    return Math.max(number - limit + 1, 0);
   }
 
   private static long firstUnused(Page counters, long start) {
@@ -172,8 +194,11 @@ final class Sequences {
   private static Start parseStart(StoredEntry entry) throws MetadataStoreException {
     String[] words = entry.text().split(" ");
     try {
-      return new Start(
-          parseNumber(entry, words[0]), Long.parseUnsignedLong(words[1]), entry.version());
+      long number = parseNumber(entry, words[0]);
+      // The provider 0.6.0 stored no origin.
+      long origin = words.length > 2
+          ? Long.parseLong(words[2]) : number + FIRST_ALLOWANCE - entry.modifiedMs();
+      return new Start(number, Long.parseUnsignedLong(words[1]), origin, entry.version());
     } catch (NumberFormatException | IndexOutOfBoundsException e) {
       throw new MetadataStoreException(START_KEY + " must hold a number and a generation", e);
     }
