@@ -34,8 +34,6 @@ mv "$work/bundle" "$tree"
 
 install -t "$tree/bin" deploy/{backup,restore-drill}.sh
 install -m 644 -t "$tree" LICENSE CHANGELOG.md SECURITY.md deploy/kvorumd.toml
-# The programs do not need it, but existing installation scripts call it.
-install -t "$tree" deploy/install-deps.sh
 cp -r docs deploy/{helm,example-brokers,prometheus,grafana,systemd} "$tree"
 sed -i -E 's#=/usr/(bin|lib/kvorum)/#=/opt/kvorum/bin/#; s#/usr/share/doc/kvorum/#/opt/kvorum/#' "$tree"/systemd/*.service
 

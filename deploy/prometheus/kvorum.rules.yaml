@@ -61,8 +61,8 @@ groups:
             automatically.
 
       - alert: KvorumOfflinePartitions
-        # The next alert covers exclusive topics. A leader of an earlier release lacks the second metric.
-        expr: (kvorum_offline_partitions - kvorum_unassigned_partitions or kvorum_offline_partitions) > 0
+        # The next alert covers exclusive topics.
+        expr: kvorum_offline_partitions - kvorum_unassigned_partitions > 0
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -345,10 +345,9 @@ groups:
 
       - alert: KvorumCertificateEnds
         # Automatic renewal usually happens when a third or more of the lifetime is left, so short-lived certificates
-        # fire only if it is overdue. Controllers of earlier releases do not report the lifetime.
+        # fire only if it is overdue.
         expr: >-
           kvorum_tls_certificate_expiry_seconds < clamp_max(kvorum_tls_certificate_lifetime_seconds / 4, 7 * 86400)
-          or (kvorum_tls_certificate_expiry_seconds < 7 * 86400 unless kvorum_tls_certificate_lifetime_seconds)
           or (kvorum_tls_files_valid == 0 and max_over_time(kvorum_tls_files_valid[55m]) == 0)
         for: 5m
         labels: {severity: warning}

@@ -54,7 +54,7 @@ def unpack(programs, shared):
     architecture = {"x86_64": "amd64", "aarch64": "arm64"}[os.uname().machine]
     assert re.fullmatch(rf"kvorum-[\d.]+-linux-{architecture}", name), name
     tree = (shared / name).rename(shared / UNPACKED)
-    for path in ("bin/backup.sh", "bin/restore-drill.sh", "install-deps.sh", "kvorumd.toml", "LICENSE",
+    for path in ("bin/backup.sh", "bin/restore-drill.sh", "kvorumd.toml", "LICENSE",
                  "helm/kvorum/alerts.yaml",
                  "example-brokers", "prometheus", "grafana", "systemd/kvorum.service", "licenses/libgrpc/LICENSE"):
         assert (tree / path).exists(), f"the archive lacks {path}"

@@ -53,6 +53,7 @@ tests:
       - *up
       - *active
       - {series: 'kvorum_offline_partitions{job="kvorum",instance="a"}', values: '0+0x4 7+0x5 0+0x20'}
+      - {series: 'kvorum_unassigned_partitions{job="kvorum",instance="a"}', values: '0+0x31'}
       - {series: 'kvorum_under_replicated_partitions{job="kvorum",instance="a"}', values: '0+0x4 7+0x30'}
     promql_expr_test:
       - {expr: *firing, eval_time: 6m, exp_samples: []}
@@ -356,18 +357,6 @@ tests:
         values: '7776000+0x9 86400+0x30'
     promql_expr_test:
       - {expr: 'count_over_time(ALERTS[1h])', eval_time: 40m, exp_samples: []}
-
-  - name: the certificate of a controller that reports no lifetime fires in its last seven days
-    interval: 1m
-    input_series:
-      - *up
-      - *active
-      - {series: 'kvorum_tls_certificate_expiry_seconds{job="kvorum",instance="a",of="own"}', values: '605400-60x30'}
-    promql_expr_test:
-      - {expr: *firing, eval_time: 10m, exp_samples: []}
-      - expr: *firing
-        eval_time: 20m
-        exp_samples: [{labels: '{alertname="KvorumCertificateEnds"}', value: 1}]
 
   - name: the TLS files are invalid for an hour
     interval: 1m
