@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Checks who the chart admits to port 7400, and what it refuses because of the live cluster. It needs only Helm."""
+"""Checks the peers of port 7400, and the chart's checks of the live cluster. It needs only Helm."""
 import json
 import os
 import re

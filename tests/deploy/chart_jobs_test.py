@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs the commands of the chart's Jobs and of its stop hook against real controllers, with the files that Kubernetes would mount.
+"""Runs the chart's Jobs and its stop hook against real controllers, with the files that Kubernetes would mount.
 
 Usage: chart_jobs_test.py BIN_DIR
 """

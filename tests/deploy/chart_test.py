@@ -61,7 +61,8 @@ def flags(manifests: list[Manifest]) -> list[str]:
 
 def peers(manifests: list[Manifest], port: str | int) -> list[Manifest]:
     [policy] = [each for each in manifests if each["kind"] == "NetworkPolicy"]
-    return [peer for rule in policy["spec"]["ingress"] if rule.get("ports") == [{"port": port}] for peer in rule["from"]]
+    return [peer for rule in policy["spec"]["ingress"] if rule.get("ports") == [{"port": port}]
+            for peer in rule["from"]]
 
 
 class ChartTest(unittest.TestCase):

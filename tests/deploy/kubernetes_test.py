@@ -141,12 +141,14 @@ class KubernetesTest(unittest.TestCase):
 
     def test_the_example_brokers_reach_the_kafka_port(self) -> None:
         pod = self.find("examples", "StatefulSet", "kafka")["spec"]["template"]
-        self.assertIn({"from": [{"podSelector": {"matchLabels": pod["metadata"]["labels"]}}], "ports": [{"port": "kafka"}]},
+        brokers = {"podSelector": {"matchLabels": pod["metadata"]["labels"]}}
+        self.assertIn({"from": [brokers], "ports": [{"port": "kafka"}]},
                       self.find("chart all", "NetworkPolicy")["spec"]["ingress"])
         variables = {each["name"]: each.get("value") for each in pod["spec"]["containers"][0]["env"]}
         for address in variables["KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS"].split(","):
             host, port = address.split(":")
-            self.assertIn({"name": "kafka", "port": int(port)}, self.find("chart all", "Service", host)["spec"]["ports"])
+            self.assertIn({"name": "kafka", "port": int(port)},
+                          self.find("chart all", "Service", host)["spec"]["ports"])
             self.assertIn(host, self.find("chart all", "Certificate", "kvorum-controller")["spec"]["dnsNames"])
 
     def test_only_controllers_are_selected(self) -> None:
@@ -191,15 +193,17 @@ class KubernetesTest(unittest.TestCase):
 
     def test_the_chart_keeps_the_released_immutable_fields_and_names(self) -> None:
         released = {
-            "selector": {"matchLabels": {"app.kubernetes.io/name": "kvorum", "app.kubernetes.io/component": "controller"}},
+            "selector": {"matchLabels": {"app.kubernetes.io/name": "kvorum",
+                                         "app.kubernetes.io/component": "controller"}},
             "serviceName": "kvorum-controllers", "podManagementPolicy": "Parallel",
             "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": {
                 "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "10Gi"}}}}]}
         spec = self.find("chart", "StatefulSet")["spec"]
         self.assertEqual({field: spec[field] for field in released}, released)
         names = self.find("chart all", "Certificate", "kvorum-controller")["spec"]["dnsNames"]
-        self.assertLessEqual({"localhost", "kvorum", "kvorum.default", "kvorum.default.svc", "kvorum-4.kvorum-controllers",
-                              "*.kvorum-controllers.default.svc.cluster.local"}, set(names))
+        self.assertLessEqual({"localhost", "kvorum", "kvorum.default", "kvorum.default.svc",
+                              "kvorum-4.kvorum-controllers", "*.kvorum-controllers.default.svc.cluster.local"},
+                             set(names))
 
     def test_the_chart_uses_existing_secrets_or_an_issuer(self) -> None:
         text = json.dumps(self.rendered["chart own"])

@@ -14,8 +14,9 @@ sys.path.insert(0, str(TOP / "tests/integration"))
 import typed_manual  # noqa: E402
 
 typed_manual.LONGEST_COMMAND_S = 600
-MANUAL = typed_manual.read_runbooks("kubernetes")
-LAYER = typed_manual.read_runbooks("kubernetes", "docs/kafka")
+read_runbooks = typed_manual.read_runbooks
+MANUAL = read_runbooks("kubernetes")
+LAYER = read_runbooks("kubernetes", "docs/kafka")
 NAMESPACES = ("kvorum", "visits")
 CONTROLLERS = "--selector=app.kubernetes.io/name=kvorum,app.kubernetes.io/component=controller"
 

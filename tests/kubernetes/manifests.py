@@ -1,7 +1,7 @@
 """Scenarios with plain manifests: the move from those of 0.6.0 to the chart, and the example's Kafka brokers."""
 import subprocess
 
-from cluster import MANUAL, Cluster, typed_manual
+from cluster import MANUAL, Cluster, read_runbooks
 from disasters import has, put
 from harness import TOP
 from routine import GROW, await_rollout
@@ -18,7 +18,7 @@ def install_release(cluster: Cluster) -> Traffic:
     for path in manifests.glob("*/*.yaml"):
         text = path.read_text().replace(".default.svc", ".kvorum.svc").replace("newTag: latest", "newTag: released")
         path.write_text(text.replace("newName: kvorum", "newName: localhost/kvorum"))
-    runbooks = typed_manual.read_runbooks("README", str(manifests))
+    runbooks = read_runbooks("README", str(manifests))
     cluster.follow(runbooks["Secure the cluster"] + runbooks["Install"])
     cluster.shell.type_command("kubectl apply -k deploy/kubernetes/backup")
     cluster.await_voters(3)
