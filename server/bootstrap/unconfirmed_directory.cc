@@ -24,7 +24,7 @@ namespace {
 constexpr Duration kAskPause = std::chrono::milliseconds(50);
 // A superseded directory only announces its presence, so it can ask less often.
 constexpr Duration kTellPause = std::chrono::seconds(2);
-// A voter that is unreachable for this long is no longer waited for.
+// A directory that joins confirmed voters waits this long for an unreachable one.
 constexpr Duration kPeerTimeout = std::chrono::seconds(10);
 // Nothing is logged at first, because voters that start together confirm each other quickly.
 constexpr Duration kSilentStart = std::chrono::seconds(2);
@@ -181,7 +181,7 @@ std::string UnconfirmedDirectory::Advice() const {
     case ClaimState::kPending:
       return fmt::format(
           "node {} does not vote until the other controllers confirm its identity; still waiting "
-          "for: {}. Start them. For a new cluster, a majority is enough after 10 s",
+          "for: {}. Start them, because a new cluster needs all its voters",
           properties().node_id, NodesOf(confirmations_->awaited()));
     case ClaimState::kConfirmed:
       break;

@@ -91,17 +91,23 @@ bool IdentityClaim::KnowsThisDisk(const ReplicaKey& other) const {
 bool IdentityClaim::CanConfirm() const {
   size_t knowing = 0;  // other voters that have recorded this directory
   size_t early = 0;    // those of them that cannot have been confirmed without it
+  bool has_confirmed_peer = false;
   for (const ReplicaKey& other : others_) {
     if (KnowsThisDisk(other)) {
       const ClaimAnswer& answer = answers_.at(other);
       bool is_early =
           answer.place == ClaimAnswer::Place::kYours && !answer.came_late && !wanted_.came_late;
       KVORUM_MUTANT(BornByMajority, is_early = true);
+      has_confirmed_peer |= answer.state == ClaimState::kConfirmed;
       ++knowing;
       early += is_early ? 1 : 0;
     } else if (!silent_.contains(other)) {
       return false;
     }
+  }
+  // Founding needs all voters, because an unreachable one may hold the data of an earlier cluster.
+  if (!has_confirmed_peer) {
+    return knowing == others_.size();
   }
   // `half` other voters and this one form a majority. Any set of `half` other voters intersects any
   // set of `others_.size() + 1 - half`.

@@ -41,8 +41,8 @@ class IdentityClaim {
   ClaimAnswer AnswerTo(const ReplicaKey& from, const Uuid& birth_id) const;
 
   void OnAnswer(const ReplicaKey& from, const ClaimAnswer& answer);
-  // Stops waiting for `other`, which has been unreachable for too long. The wait resumes when
-  // another voter makes contact, because more late voters may follow.
+  // Stops waiting for `other`, which has been unreachable for too long. That counts only if a voter
+  // is confirmed already. The wait resumes when another voter makes contact.
   void OnSilence(const ReplicaKey& other);
 
   // Returns the state that must be durable before it takes effect.

@@ -84,22 +84,25 @@ TEST_F(LostDiskTest, WhoForgotNeitherVotesNorCountsAndSaysSo) {
   EXPECT_TRUE(PutUntilAcknowledged(*cluster_.MakeClient(), "after", "1").ok());
 }
 
-TEST_F(LostDiskTest, TwoOfThreeBeginAndTheThirdIsBornLater) {
-  cluster_.Start(0);
-  cluster_.Start(1);
-  ASSERT_TRUE(AwaitBirth(0, v1::BIRTH_STATE_UNBORN)) << cluster_.ReadLog(0);
-  ASSERT_GE(cluster_.WaitForLeader(), 0) << cluster_.ReadLog(0);
-  ASSERT_TRUE(PutUntilAcknowledged(*cluster_.MakeClient(), "early", "1").ok());
+TEST_F(LostDiskTest, TwoReformattedDisksWaitForTheThird) {
+  cluster_.StartAll();
+  ASSERT_TRUE(AwaitConvergence(cluster_).has_value());
+  for (const int index : {0, 1, 2}) {
+    cluster_.Kill(index);
+  }
+  for (const int index : {0, 1}) {
+    cluster_.FormatAlike(index);
+    cluster_.Start(index);
+  }
+  // This is longer than a directory waits for an unreachable voter.
+  EXPECT_EQ(cluster_.WaitForLeader(milliseconds(13'000)), -1) << cluster_.ReadLog(0);
+  EXPECT_TRUE(AwaitBirth(0, v1::BIRTH_STATE_UNBORN)) << cluster_.ReadLog(0);
+  EXPECT_THAT(Readiness(0), HasSubstr("still waiting for: 3"));
 
   cluster_.Start(2);
-  ASSERT_TRUE(AwaitConvergence(cluster_).has_value()) << cluster_.ReadLog(2);
-
-  // Both other controllers have now recorded the claim, so either one detects the wiped disk.
-  cluster_.Kill(2);
-  cluster_.Kill(0);
-  cluster_.FormatAlike(2);
-  cluster_.Start(2);
-  EXPECT_TRUE(AwaitBirth(2, v1::BIRTH_STATE_FORGOTTEN)) << cluster_.ReadLog(2);
+  for (const int index : {0, 1}) {
+    EXPECT_TRUE(AwaitBirth(index, v1::BIRTH_STATE_FORGOTTEN)) << cluster_.ReadLog(index);
+  }
 }
 
 }  // namespace

@@ -83,6 +83,7 @@ std::string Encode(const World& world) {
           answer.has_value()
               ? static_cast<char>(2 * static_cast<int>(answer->place) + (answer->came_late ? 1 : 0))
               : '\0';
+      out += answer.has_value() && answer->state == ClaimState::kConfirmed ? '\1' : '\0';
     }
   }
   return out;
@@ -189,17 +190,6 @@ bool Observe(World& world) {
   return true;
 }
 
-// Returns true if no rule could distinguish this state from a new cluster. That is so if, after an
-// acknowledgement, a majority of the disks are new and have had no contact with a joined voter.
-bool IsLikeANewCluster(const World& world) {
-  size_t fresh = 0;
-  for (const Place& place : world.places) {
-    const ClaimRecord& record = place.birth.record();
-    fresh += record.state == ClaimState::kPending && !record.came_late ? 1 : 0;
-  }
-  return world.has_acted && fresh >= world.majority();
-}
-
 // Runs several rounds in which every voter exchanges messages with every other.
 void Settle(World& world) {
   for (int round = 0; round < 4; ++round) {
@@ -239,7 +229,7 @@ class Search {
  private:
   void Visit(World world) {
     is_safe_ = is_safe_ && Observe(world);
-    if (is_safe_ && !IsLikeANewCluster(world) && seen_.insert(Encode(world)).second) {
+    if (is_safe_ && seen_.insert(Encode(world)).second) {
       queue_.push_back(std::move(world));
     }
   }
@@ -276,6 +266,21 @@ TEST(BirthModelTest, ALostDiskIsNeverFollowedByOneThatVotes) {
   EXPECT_TRUE(search.is_safe());
 }
 
+// Releases up to 0.6.0 founded a cluster with two of three voters.
+TEST(BirthModelTest, AVoterJoinsAClusterThatWasFoundedWithoutIt) {
+  World world = NewWorld(3);
+  for (const size_t i : {0U, 1U}) {
+    ClaimRecord record = world.places[i].birth.record();
+    record.state = ClaimState::kConfirmed;
+    record.disks[KeyOf(1 - i)].birth_id = DiskOf(1 - i, 0);
+    Restart(i, record, world);
+  }
+  Search search(1);
+  search.Run(world);
+  EXPECT_TRUE(search.is_safe());
+  EXPECT_TRUE(search.ends_well());
+}
+
 TEST(BirthModelTest, NorAreTwoOneAfterTheOther) {
   Search search(2);
   search.Run(AllBorn(3));
@@ -305,7 +310,7 @@ TEST(BirthModelTest, OfFiveVotersTwoMayLoseTheirDisks) {
   int born = 0;
   for (int run = 0; run < 20'000; ++run) {
     World world = NewWorld(5);
-    for (int step = 0; step < 150 && !IsLikeANewCluster(world); ++step) {
+    for (int step = 0; step < 150; ++step) {
       DoAnything(random, world);
       ASSERT_TRUE(Observe(world)) << "run " << run;
     }
