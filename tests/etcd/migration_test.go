@@ -169,7 +169,7 @@ func TestMigrationReadsTheSnapshotAndTheDatabaseOfEachEtcd(t *testing.T) {
 			client := c.Client(clientv3.Config{})
 			for _, file := range []string{saved, database} {
 				before := ok(client.Put(bounded(t), "replaced", ""))(t).Header.Revision
-				requireCtl(t, c, 0, "cannot be imported: alice", "tenant", "import", cluster.Tenant, file, "--replace")
+				requireCtl(t, c, 0, "cannot be imported: alice", "tenant", "import", cluster.Tenant, file, "--replace", "--yes")
 				c.AwaitHealthy()
 				imported := readContents(t, client)
 				requireSameContents(t, imported, original)
@@ -225,7 +225,7 @@ func TestMigrationCanBeRepeatedAfterAnInterruption(t *testing.T) {
 	original, file := readContents(t, client), saveSnapshot(t, c)
 	// An import can finish before it is killed, so this tries until one has not.
 	cluster.Eventually(t, "an import is interrupted", func() error {
-		importer := cluster.Spawn(t, filepath.Join(c.Dir, "import.log"), c.CtlCommand("tenant", "import", cluster.Tenant, file, "--replace"))
+		importer := cluster.Spawn(t, filepath.Join(c.Dir, "import.log"), c.CtlCommand("tenant", "import", cluster.Tenant, file, "--replace", "--yes"))
 		isServing := func() bool { return strings.Contains(c.Ctl("tenant", "describe", cluster.Tenant), "serving") }
 		for importer.Running() && isServing() {
 		}
@@ -236,7 +236,7 @@ func TestMigrationCanBeRepeatedAfterAnInterruption(t *testing.T) {
 		return nil
 	})
 	c.Leader().Kill()
-	c.Ctl("tenant", "import", cluster.Tenant, file, "--replace")
+	c.Ctl("tenant", "import", cluster.Tenant, file, "--replace", "--yes")
 	c.AwaitHealthy()
 	requireSameContents(t, readContents(t, client), original)
 }

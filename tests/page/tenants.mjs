@@ -46,7 +46,7 @@ export async function testTenants(programs, {show, sees, follow, go, request, in
     await inspectBothWidths('tenants');
     await follow('#tenants', 'All 11 tenants');
     await sees('#tenants', /team-9/);
-    await cluster.ctl('tenant', 'delete', 'shop');
+    await cluster.ctl('tenant', 'delete', 'shop', '--yes');
     await go('tenant?name=shop');
     await sees('#view', /^There is no such tenant/);
   } finally {

@@ -50,7 +50,9 @@ class ImportTest(ShellCase):
             self.ctl(f"entry put --namespace e {key} x")
         self.ctl(f"{run} --prune", 4)
         self.assertEqual(set(self.entries("e").values()), {b"x"})
-        self.assertIn("create=1 update=1 delete=1 same=0 skip=2", self.ctl(f"{run} --overwrite --prune"))
+        self.assertIn("add --yes", self.ctl(f"{run} --overwrite --prune", 1))
+        self.assertEqual(set(self.entries("e").values()), {b"x"})
+        self.assertIn("create=1 update=1 delete=1 same=0 skip=2", self.ctl(f"{run} --overwrite --prune --yes"))
         self.assertEqual(self.entries("e"), {"/a/bytes": b"\0\xff", "/a/ü": b"", "mine": b"x"})
         self.assertEqual(self.ask(run)["same"], 2)
         self.assertIn("--limit", self.sh("etcdctl get --prefix / --limit 1 -w json | kvorumctl entry import -", 2))
@@ -71,7 +73,7 @@ class ImportTest(ShellCase):
         follower.popen.terminate()
         self.assertEqual(follower.wait(), 0)
 
-        run += ["--overwrite", "--prune", "--until=/a/done"]
+        run += ["--overwrite", "--prune", "--yes", "--until=/a/done"]
         self.sh(f"etcdctl del /a/between; {dump}")
         follower = self.quorum.spawn(*run)
         follower.expect("following")
@@ -101,7 +103,7 @@ class ImportTest(ShellCase):
                    etcdctl get --prefix /s/ -w json > dump
                    head -c 1000001 /dev/zero | tr '\\0' x | etcdctl put /s/grown; etcdctl put /s/done 1""")
         self.assertRegex(self.switch("s", 4, "--skip-unfit"), "conflict +leased")
-        self.switch("s", 0, "--skip-unfit --overwrite")
+        self.switch("s", 0, "--skip-unfit --overwrite --yes")
         self.assertEqual(self.entries("s"), {"done": b"1"})
 
     def test_a_compaction_is_harmless_before_the_dump_and_an_error_after_it(self):

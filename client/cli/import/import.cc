@@ -130,8 +130,8 @@ ExitCode ImportEntries(const CommandContext& context, const ImportArgs& flags) {
     return code;
   }
   if (const int64_t count = plan.Count(ImportAction::kDelete);
-      count > 0 &&
-      !context.Confirm(fmt::format("the import deletes {} entries", count), args.yes)) {
+      count > 0 && !context.Confirm(fmt::format("the import deletes {} entries", count), args.yes,
+                                    /*script_needs_yes=*/true)) {
     return ExitCode::kFailed;
   }
   EntryWriter writer(context, args.name_space);
@@ -181,7 +181,7 @@ void AddImportCommand(CLI::App& app, CommandContext& context) {
                  "those that the prefix covers");
   verb->add_flag("--skip-unfit", args->skips_unfit,
                  "Skip keys and values that are not valid for entries");
-  verb->add_flag("--yes", args->yes, "Delete entries without asking");
+  verb->add_flag("--yes", args->yes, "Confirm the deletion of entries. A script must pass it");
   CLI::Option* follow =
       verb->add_option(
               "--follow", args->follow,

@@ -158,7 +158,7 @@ ExitCode RunTenantDelete(const CommandContext& context, const TenantArgs& args) 
   if (tenant.ok() && tenant->key_count() > 0 && !context.dry_run &&
       !context.Confirm(fmt::format("this permanently deletes tenant {} and its {}", args.name,
                                    TenantCountText(tenant->key_count(), "key")),
-                       args.is_sure)) {
+                       args.is_sure, /*script_needs_yes=*/true)) {
     return ExitCode::kFailed;
   }
   if (!tenant.ok() && ExitCodeFor(tenant.error()) != ExitCode::kNotFound &&
@@ -291,7 +291,8 @@ void AddTenantCommands(CLI::App& app, CommandContext& context) {
 
   CLI::App& remove = add_named("delete", "Delete a tenant with all its keys", RunTenantDelete);
   remove.add_flag("--if-exists", args->may_be_done, "Succeed if the tenant does not exist");
-  remove.add_flag("--yes", args->is_sure, "Skip the confirmation");
+  remove.add_flag("--yes", args->is_sure,
+                  "Confirm the deletion of its keys. A script must pass it");
 
   for (CLI::App* command : {&create, &alter, &bind, &unbind, &remove}) {
     AddDryRunFlag(*command, context);

@@ -73,7 +73,7 @@ class TenantImporter {
     if (args_.replaces && tenant->key_count() > 0 && !context_.dry_run &&
         !context_.Confirm(fmt::format("this permanently deletes {} of tenant {}",
                                       TenantCountText(tenant->key_count(), "key"), args_.name),
-                          args_.is_sure)) {
+                          args_.is_sure, /*script_needs_yes=*/true)) {
       return ExitCode::kFailed;
     }
     request_.mutable_begin()->set_revision(snapshot_.revision);
@@ -301,7 +301,8 @@ void AddTenantImportCommand(CLI::App& app, CommandContext& context) {
                   "member/snap/db")
       ->required();
   command.add_flag("--replace", args->replaces, "Delete the tenant's keys and leases first");
-  command.add_flag("--yes", args->is_sure, "Skip the confirmation of --replace");
+  command.add_flag("--yes", args->is_sure,
+                   "Confirm that --replace deletes keys. A script must pass it");
   AddDryRunFlag(command, context);
 }
 
