@@ -80,6 +80,18 @@ ExitCode Create(const CommandContext& context, const AclArgs& args) {
   binding.set_operation(args.operation);
   binding.set_permission(args.is_denied ? v1::ACL_PERMISSION_DENY : v1::ACL_PERMISSION_ALLOW);
   const std::string text = AclText(binding);
+  if (args.is_denied && args.host.has_value()) {
+    // The API accepts any host, as Kafka's does, but a DENY that matches no client protects
+    // nothing.
+    v1::CreateAclsRequest trial = request;
+    trial.mutable_options()->Clear();
+    trial.mutable_options()->set_validate_only(true);
+    const Result<v1::CreateAclsResponse> tried = context.client->CreateAcls(std::move(trial));
+    if (tried.ok() && tried->results_size() == 1 && !tried->results(0).warning().empty()) {
+      return context.Refuse("this rule would not deny its host: " +
+                            PlainText(tried->results(0).warning()));
+    }
+  }
   const Result<v1::CreateAclsResponse> answer = context.client->CreateAcls(std::move(request));
   if (answer.ok() && answer->results_size() == 1 && !answer->results(0).warning().empty()) {
     context.err << "warning: " << PlainText(answer->results(0).warning()) << "\n";
