@@ -55,7 +55,8 @@ absl::StatusOr<InitialVoter> SelfOf(const MetaProperties& properties, const Reco
   if (self == nullptr || self->key.directory_id != properties.directory_id) {
     return Refuse(
         fmt::format("node {} is not among the voters at the end of its log, and the cluster does "
-                    "not record the addresses of observers. Recover from the directory of a voter",
+                    "not record the addresses of observers. Recover from the directory of a voter, "
+                    "or start this observer and restore its `kvorumctl backup save --stale`",
                     properties.node_id));
   }
   return InitialVoter{self->key, self->address.host, self->address.port};
@@ -162,6 +163,7 @@ int RecoverApply(const RecoverApplyOptions& options) {
       "aside, start them and add them, one at a time:\n"
       "  kvorumctl quorum add-voter --node-id N --at HOST:PORT\n"
       "Clients that resume a stream receive GENERATION_MISMATCH and start from scratch.\n"
+      "No lock is granted until the earlier sessions have expired.\n"
       "In a Kafka cluster, the Kafka listener stays closed; `kvorumctl status` says what to do.\n",
       properties->node_id, properties->cluster_id, HexText(properties->generation));
   return kExitOk;

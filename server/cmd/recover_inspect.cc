@@ -35,6 +35,18 @@ std::optional<uint64_t> ChainAt(const RecoveredState& state, Offset offset) {
   return std::nullopt;
 }
 
+bool WasVoter(const OfflineReplica& replica) {
+  return replica.Voters().Contains(
+      {replica.properties().node_id, replica.properties().directory_id});
+}
+
+bool WasVoter(const v1::DirectoryState& state) {
+  return std::ranges::any_of(state.voters().voters(), [&](const v1::Voter& voter) {
+    const std::optional<Uuid> id = Uuid::FromBytes(voter.directory_id());
+    return voter.node_id() == state.node_id() && id == Uuid::Parse(state.directory_id());
+  });
+}
+
 std::string NameOf(const OfflineReplica& replica) {
   return fmt::format("{} (node {})", replica.data_dir(), replica.properties().node_id);
 }
@@ -45,8 +57,10 @@ class Inspection {
     std::stable_sort(replicas_.begin(), replicas_.end(),
                      [](const OfflineReplica& a, const OfflineReplica& b) {
                        // A quarantined one may lack what it had promised: never before the others.
-                       return std::tuple(!a.state().quarantine.has_value(), LogOrder(a)) >
-                              std::tuple(!b.state().quarantine.has_value(), LogOrder(b));
+                       return std::tuple(!a.state().quarantine.has_value(), LogOrder(a),
+                                         WasVoter(a)) >
+                              std::tuple(!b.state().quarantine.has_value(), LogOrder(b),
+                                         WasVoter(b));
                      });
   }
 
@@ -161,8 +175,7 @@ class Inspection {
             fmt::format("{}: `recover apply` was interrupted; run it again", NameOf(replica)));
       }
     }
-    if (!best().Voters().Contains(
-            {best().properties().node_id, best().properties().directory_id})) {
+    if (!WasVoter(best())) {
       report.add_findings(
           fmt::format("{} was an observer, not a voter, at the end of its log", NameOf(best())));
     }
@@ -197,13 +210,23 @@ void PrintText(const v1::RecoveryReport& report) {
   for (const std::string& text : report.findings()) {
     Print("* {}\n", text);
   }
-  if (!report.best_data_dir().empty() && !report.has_quorum()) {
+  if (report.best_data_dir().empty() || report.has_quorum()) {
+    return;
+  }
+  Print(
+      "\n"
+      "First, copy every surviving directory. If the missing voters can come back, bring them "
+      "back instead.\n");
+  if (WasVoter(report.directories(0))) {
+    Print("To continue without them:\n  kvorumd recover apply --data-dir {} --yes-lose-data\n",
+          report.best_data_dir());
+  } else {
     Print(
-        "\n"
-        "First, copy every surviving directory. If the missing voters can come back, bring them "
-        "back instead.\n"
-        "To continue without them:\n"
-        "  kvorumd recover apply --data-dir {} --yes-lose-data\n",
+        "To continue without them, start the observer on {}, save its state, and restore that on "
+        "empty controllers:\n"
+        "  kvorumctl --endpoints OBSERVER backup save --stale FILE\n"
+        "  kvorumctl --endpoints CONTROLLERS cluster init --from-backup FILE\n"
+        "Without a leader, a restarted observer serves only the state of its latest snapshot.\n",
         report.best_data_dir());
   }
 }
