@@ -6,6 +6,8 @@
 #   docker compose run --rm admin tenant create default --if-not-exists --principal User:ANONYMOUS    once
 # Other services connect to etcd:2379. From this machine:
 #   export ETCDCTL_ENDPOINTS=127.0.0.1:2379,127.0.0.1:2389,127.0.0.1:2399
+# Those services also reach ports 7400 and 7401. A tenant with a password therefore needs TLS and authorization, or
+# KVORUM_TRUSTED_NETWORK=true if you trust all of them.
 name: kvorum-etcd
 
 x-listener: &listener

@@ -36,6 +36,7 @@
 #include "server/cmd/verify.h"
 #include "server/config/config_loader.h"
 #include "server/config/data_dir.h"
+#include "server/config/safe_defaults.h"
 #include "server/config/settings.h"
 #include "server/offline/format.h"
 #include "server/offline/initial_voters.h"
@@ -141,7 +142,8 @@ int PrintConfig(const LoadedConfig& loaded) {
     PrintError(warning);
   }
   Write(DescribeConfig(loaded));
-  return kExitOk;
+  const absl::Status status = CheckAuthorizationIsSet(loaded);
+  return status.ok() ? kExitOk : UsageError(std::string(status.message()));
 }
 
 struct FormatFlags {

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "server/admin/security_report.h"
 #include "server/base/errors.h"
@@ -18,6 +19,7 @@
 #include "server/cmd/process.h"
 #include "server/cmd/signal_waiter.h"
 #include "server/config/listeners.h"
+#include "server/config/safe_defaults.h"
 #include "server/daemon/daemon.h"
 #include "server/daemon/service_manager.h"
 #include "server/net/listening_sockets.h"
@@ -26,6 +28,21 @@ namespace kvorum {
 namespace {
 
 void WakeMainThread() { SignalWaiter::Raise(SignalWaiter::kWake); }
+
+// A member's listeners are checked later, against the voters in its log.
+absl::Status CheckListenersBeforeWaiting(const ServerConfig& config,
+                                         const FirstStateSource& source) {
+  if (config.loopback_by_default.empty() || !source.is_waiting()) {
+    return absl::OkStatus();
+  }
+  std::vector<HostPort> voters;
+  if (const auto properties = ReadMetaProperties(config.data_dir); properties.ok()) {
+    for (const InitialVoter& voter : properties->initial_voters) {
+      voters.push_back({voter.host, voter.port});
+    }
+  }
+  return CheckListenersReach(config, voters);
+}
 
 // Main thread only. Each function that returns an optional returns the exit code if the process
 // must end.
@@ -45,6 +62,9 @@ class LifeCycle {
     }
     host_->SetSource(*source);
     ServerConfig config = config_;
+    if (const absl::Status status = CheckListenersBeforeWaiting(config, **source); !status.ok()) {
+      return FailToStart(status);
+    }
     if (const absl::Status status = (*source)->Prepare(config); !status.ok()) {
       return FailToStart(status);
     }

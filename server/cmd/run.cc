@@ -19,11 +19,13 @@
 #include "server/base/errors.h"
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
+#include "server/base/status_macros.h"
 #include "server/cmd/dev_tenant.h"
 #include "server/cmd/life_cycle.h"
 #include "server/cmd/print.h"
 #include "server/cmd/process.h"
 #include "server/cmd/signal_waiter.h"
+#include "server/config/safe_defaults.h"
 #include "server/daemon/service_manager.h"
 #include "server/offline/format.h"
 
@@ -72,6 +74,21 @@ absl::Status FormatForDev(const ServerConfig& config) {
                  .node_id = kDevNodeId,
                  .initial_voters = {self}})
       .status();
+}
+
+absl::StatusOr<ControllerParts> OpenWithOwnCertificate(const ServerConfig& config) {
+  KVORUM_ASSIGN_OR_RETURN(ControllerParts parts, OpenDataDirectory(config));
+  if (const std::string fault = parts.security->FindOwnNameFault(); !fault.empty()) {
+    const SecuritySettings& security = config.security;
+    return InvalidRequest(fmt::format(
+        "the certificate in {} does not name this controller: {}. Use the controller's own "
+        "certificate, or adapt controller-principal. If KVORUM_TLS_DIRECTORY is set for kvorumctl, "
+        "unset it, because it overrides the settings file",
+        security.tls_controller_directory.empty() ? security.tls_directory
+                                                  : security.tls_controller_directory,
+        fault));
+  }
+  return parts;
 }
 
 std::string DevDataText(const ServerConfig& config, bool is_temporary) {
@@ -132,8 +149,15 @@ int Run(const LoadedConfig& loaded) {
     PrintError("data-dir is not set; name the directory of this node, or try `kvorumd dev`");
     return kExitUsage;
   }
+  if (const absl::Status status = CheckAuthorizationIsSet(loaded); !status.ok()) {
+    PrintError(MessageOf(status));
+    return kExitUsage;
+  }
+  for (const std::string& name : loaded.config.loopback_by_default) {
+    LogInfo("node", "{} is unset, so only this machine can connect to it", name);
+  }
   LoadedConfig settings = loaded;
-  return RunController(settings);
+  return RunController(settings, OpenWithOwnCertificate);
 }
 
 int RunDev(const LoadedConfig& asked, const DevOptions& options) {
@@ -157,6 +181,7 @@ int RunDev(const LoadedConfig& asked, const DevOptions& options) {
       listener->host = "127.0.0.1";
     }
   }
+  config.loopback_by_default.clear();
   if (!loaded.sources.contains("log-level")) {
     config.log_level = LogLevel::kWarning;
   }

@@ -15,6 +15,7 @@
 #include "client/common/text/value_parser.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/config/safe_defaults.h"
 #include "server/config/settings.h"
 #include "server/config/settings_file.h"
 
@@ -51,6 +52,7 @@ class Merger {
       KVORUM_RETURN_IF_ERROR(
           Prefixed(data_dir_->where, setting.set(setting, path, loaded_.config)));
     }
+    ChooseUnsetListeners(loaded_);
     KVORUM_RETURN_IF_ERROR(ValidateRelations(loaded_.config));
     return std::move(loaded_);
   }

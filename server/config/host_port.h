@@ -18,7 +18,8 @@ struct HostPort {
   // True if the host stands for "every address of this machine", which nobody can connect to.
   bool is_wildcard() const;
   bool is_loopback() const {
-    return host == "localhost" || host == "::1" || host.starts_with("127.");
+    return host == "localhost" || host == "::1" ||
+           (host.starts_with("127.") && host.find_first_not_of("0123456789.") == std::string::npos);
   }
 
   friend bool operator==(const HostPort&, const HostPort&) = default;

@@ -258,7 +258,7 @@ constexpr auto kRows = std::to_array<Setting>({
                   AuthorizationMode::kLog, AuthorizationMode::kOn>(
         "authorization",
         "Enforce ACLs: off, log or on. log allows all requests and logs those that would be "
-        "denied"),
+        "denied. It has no default if TLS is required"),
     {.name = "super-users",
      .help = "Let these principals bypass ACLs, for example User:admin;User:ops",
      .get = GetSuperUsers<&S::super_users>,

@@ -24,12 +24,14 @@ struct ServerConfig {
   bool observer = false;           // serves streams and reads, is never to be a voter
   bool auto_join = false;
 
-  HostPort client_listener{"0.0.0.0", 7400};
+  HostPort client_listener{"127.0.0.1", 7400};
   std::optional<HostPort> client_advertised;  // absent: the listener, or this machine's host name
   int64_t client_max_connections = 20'000;
   Duration client_max_age = std::chrono::minutes(30);  // of connections, with TLS
-  HostPort controller_listener{"0.0.0.0", 7401};
+  HostPort controller_listener{"127.0.0.1", 7401};
   std::optional<HostPort> controller_advertised;  // absent: the listener or host name
+  // The listeners that others need, but that bind loopback because they are unset. Not a setting.
+  std::vector<std::string> loopback_by_default;
   std::optional<HostPort> http_listener = HostPort{"127.0.0.1", 7402};  // absent: none
   std::optional<bool> http_page;  // absent: unless callers need rights, which it does not ask for
   bool http_page_owners = false;

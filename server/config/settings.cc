@@ -325,7 +325,9 @@ constexpr auto kSettings = std::to_array<Setting>({
         "Join the working quorum at quorum-bootstrap-servers from an empty directory, and become a "
         "voter; the leader needs this setting too"),
     AddressSetting<&C::client_listener>("client-listener",
-                                        "Listen for brokers and clients on this host:port"),
+                                        "Listen for brokers and clients on this host:port. If it "
+                                        "is unset, client-advertised or required TLS changes the "
+                                        "host to 0.0.0.0"),
     OptionalAddressSetting<&C::client_advertised>(
         "client-advertised",
         "Advertise this host:port to clients; off: derived from client-listener"),
@@ -339,7 +341,9 @@ constexpr auto kSettings = std::to_array<Setting>({
                                       "so that they use renewed certificates",
                                       1000, kDayMs),
     AddressSetting<&C::controller_listener>("controller-listener",
-                                            "Listen for other controllers on this host:port"),
+                                            "Listen for other controllers on this host:port. If it "
+                                            "is unset, controller-advertised or required TLS "
+                                            "changes the host to 0.0.0.0"),
     OptionalAddressSetting<&C::controller_advertised>(
         "controller-advertised",
         "Advertise this host:port to other controllers and update the voter set to match; off: "
@@ -450,7 +454,7 @@ constexpr auto kSettings = std::to_array<Setting>({
                                               100, kDayMs),
     MillisSetting<&C::max_lease>("max-lease-ms",
                                  "Limit leases on exclusive topics to this time, and grant no "
-                                 "partition for as long after a restore or a recovery",
+                                 "partition or lock for as long after a restore or a recovery",
                                  1'000, kDayMs),
     SwitchSetting<&C::request_forwarding>(
         "request-forwarding",

@@ -35,6 +35,9 @@ class TlsTest : public ::testing::Test {
       const std::string name = fmt::format("controller-{}", index + 1);
       flags.insert(flags.end(), {"--tls-directory", authority_.Give(name), "--tls-mode", mode});
     }
+    if (mode == "require" && std::ranges::count(flags, "--authorization") == 0) {
+      flags.insert(flags.end(), {"--authorization", "off"});
+    }
     cluster_.SetFlags(index, std::move(flags));
   }
   void StartAll(const std::string& mode, const std::vector<std::string>& flags = {}) {

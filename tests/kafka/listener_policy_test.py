@@ -49,7 +49,7 @@ class OwnSettings(Kvorum):
 
     def node_flags(self, node):
         return [*self.flags, f"--tls-directory={self.box.folder}/tls-{node}", "--controller-principal=User:controller",
-                "--principal-map=kafka=User:controller;successor=User:controller"]
+                "--principal-map=kafka=User:controller;successor=User:controller", "--authorization=off"]
 
 
 class KafkasFiles(KafkaStart):

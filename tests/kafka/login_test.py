@@ -372,7 +372,8 @@ class LoginTest(unittest.TestCase):
                 ("--kafka-super-users=User:a", "needs tls-directory"),
                 (f"--kafka-tls-directory={self.own_directory}", "needs tls-directory"),
                 (tls, "--kafka-authentication=gssapi", "SCRAM-SHA-256"), (tls, "--kafka-authentication=,", "mtls"),
-                (tls, "--kafka-super-users=User:*", "wildcard"), (tls, "--kafka-tls-directory=/absent", "/absent"),
+                (tls, "--kafka-super-users=User:*", "wildcard"),
+                (tls, "--authorization=off", "--kafka-tls-directory=/absent", "/absent"),
                 (tls, "--kafka-principal-mapping-rules=RULE:(?=a)/b/", "look-around")):
             listeners = [f"--{kind}-listener={self.box.free_address()}"
                          for kind in ("client", "controller", "http", "kafka")]

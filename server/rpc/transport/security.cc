@@ -207,6 +207,13 @@ void Security::SetStores(const tls::Stores& stores) {
   sides_.front().folder->SetFiles(tls::FilesOf(stores));
 }
 
+std::string Security::FindOwnNameFault() const {
+  return has_tls()
+             ? callers_->FindOwnFault(side(ListenerKind::kControllers).folder->identity()->leaf(),
+                                      options_.node_id)
+             : "";
+}
+
 void Security::Reload() {
   if (!has_tls()) {
     LogInfo("tls", "no certificates to reload, because TLS is off");

@@ -62,6 +62,10 @@ class Security {
   // Returns zero if there is no limit.
   Duration client_max_age() const { return has_tls() ? options_.client_max_age : Duration::zero(); }
 
+  // Returns why other controllers would not accept the principal in this node's certificate, or an
+  // empty string if they would or TLS is off.
+  std::string FindOwnNameFault() const;
+
   // Reads the certificate files now instead of at the next periodic check. Does not block.
   void Reload() EXCLUDES_LOCK(mutex_);
 

@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 )
@@ -54,6 +55,9 @@ func (m *Member) kvorumFlags() []string {
 	}
 	if m.cluster.TLS {
 		flags = append(flags, "--tls-directory", m.certificates())
+		if !slices.Contains(m.cluster.Flags, "--authorization=on") {
+			flags = append(flags, "--authorization=off")
+		}
 	}
 	return flags
 }

@@ -12,6 +12,7 @@ using ::testing::Not;
 
 TEST(OpenDoorWarningTest, NamesTheListenersThatOthersReachInPlaintext) {
   ServerConfig config;
+  config.client_listener.host = config.controller_listener.host = "0.0.0.0";
   EXPECT_THAT(OpenDoorWarning(config),
               AllOf(HasSubstr("0.0.0.0:7400 or 0.0.0.0:7401"), HasSubstr("tls-directory")));
   config.client_listener.host = "127.0.0.1";
@@ -22,6 +23,7 @@ TEST(OpenDoorWarningTest, NamesTheListenersThatOthersReachInPlaintext) {
 
 TEST(OpenDoorWarningTest, EndsWithPlaintext) {
   ServerConfig config;
+  config.client_listener.host = "0.0.0.0";
   config.security.tls_directory = "/tls";
   config.security.tls_mode = TlsMode::kPrefer;
   EXPECT_THAT(OpenDoorWarning(config), HasSubstr("tls-mode"));
