@@ -137,9 +137,10 @@ class ActiveController {
   const shards::NodeReports* shard_reports() const {
     return is_active() ? &shards_.reports() : nullptr;
   }
-  // Adds the exclusive topics and their problems to `status`. REQUIRES: is_active().
+  // Adds the exclusive topics and the wait for lost locks to `status`. REQUIRES: is_active().
   void DescribeServices(Now now, const MetadataImage& image, v1::DataPlaneStatus& status) const {
     shards_.Describe(now.now, image, status);
+    status.set_lock_wait_ms(sessions_.RemainingLockWait(now.now) / std::chrono::milliseconds(1));
   }
   const ImagePtr& latest() const { return plan_.latest(); }  // null on standbys
   BalanceDriver& balance() { return *balance_; }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <optional>
@@ -35,6 +36,7 @@ class ClientSessions final : public LeaderDuty {
     Plan& plan;
     DeferredReplies& replies;
     std::function<CommandContext(Now)> make_context;
+    uint64_t generation = 0;
   };
   explicit ClientSessions(Ports ports)
       : ports_(std::move(ports)),
@@ -61,8 +63,10 @@ class ClientSessions final : public LeaderDuty {
   // Ends the sessions that have expired.
   void HandleTimer(Now now) override;
   TimePoint NextDeadline() const override {
-    return sweep_from_.has_value() ? started_ : expiries_.Next();
+    return sweep_from_.has_value() ? started_ : std::min(expiries_.Next(), lock_wait_end_);
   }
+  // Returns how long no lock is granted yet after a restore or a recovery, or zero.
+  Duration RemainingLockWait(TimePoint now) const;
   // Answers the calls whose wait has ended by `now`, or all calls for kNever. Appends nothing.
   void EndWaits(TimePoint now);
   TimePoint NextWaitEnd() const { return wait_ends_.Next(); }
@@ -100,6 +104,7 @@ class ClientSessions final : public LeaderDuty {
   const Ports ports_;
   Budget wait_budget_;
   TimePoint started_;
+  TimePoint lock_wait_end_ = kNever;        // metadata rule K9
   std::optional<Uuid> sweep_from_;          // absent if no sweep is running
   Deadlines<std::string> expiries_;         // of every session that the first sweep has passed
   std::map<std::string, LockCall> parked_;  // by session

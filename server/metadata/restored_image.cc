@@ -3,14 +3,17 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <limits>
 #include <utility>
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/brokers/broker_fencing.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/metadata_delta.h"
+#include "server/metadata/sessions/locks.h"
 #include "server/metadata/topics/election_rules.h"
 
 namespace kvorum {
@@ -128,6 +131,10 @@ absl::StatusOr<bool> RestoreRecord(const RestoreJumps& jumps, v1::MetadataRecord
 
 }  // namespace
 
+bool AwaitsResume(const Provenance& provenance, const ConfigsImage& configs) {
+  return WasRestored(provenance) && AreBrokersHeldBack(configs);
+}
+
 absl::StatusOr<std::shared_ptr<const MetadataImage>> RestoredImage(
     const std::shared_ptr<const MetadataImage>& backup, RestoredBrokers brokers,
     int64_t restore_time_s) {
@@ -153,6 +160,11 @@ absl::StatusOr<std::shared_ptr<const MetadataImage>> RestoredImage(
   }
   if (!backup->producer_ids().last_block.has_value()) {
     delta.Replay(FirstProducerIds(jumps), last);
+  }
+  // The sessions are dropped, and some of them can be older than level 12.
+  if (const auto bound = RaiseLongestTtl(
+          *backup, /*generation=*/0, LongestSessionTtl(*backup) / std::chrono::milliseconds(1))) {
+    delta.Replay(*bound, last);
   }
   if (brokers == RestoredBrokers::kHeldBack) {
     delta.Replay(HoldBrokersBack(), last);

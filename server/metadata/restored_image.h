@@ -20,6 +20,9 @@ inline bool WasRestored(const Provenance& provenance) {
   return provenance.end_offset.value() >= kOffsetsSkipped;
 }
 
+// Returns true between a restore and `cluster resume`.
+bool AwaitsResume(const Provenance& provenance, const ConfigsImage& configs);
+
 enum class RestoredBrokers {
   kHeldBack,  // by the config broker.unfence.enable
   kMayServe,  // as soon as they have registered

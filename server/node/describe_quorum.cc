@@ -166,7 +166,7 @@ v1::DataPlaneStatus DescribeDataPlane(const MetadataImage& image, const BrokerLi
   AddFillingSessions(image, status);
   status.set_kafka_listener_held(image.kafka().IsHeld(generation));
   status.set_awaits_resume(status.kafka_listener_held() ||
-                           (status.unfencing_disabled() && WasRestored(image.provenance())));
+                           AwaitsResume(image.provenance(), image.configs()));
   return status;
 }
 

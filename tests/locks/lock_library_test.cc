@@ -16,6 +16,11 @@ class LockLibraryTest : public LockFixture {
  protected:
   LockLibraryTest() : LockFixture(3) { cluster_.StartAll(); }
 
+  static void EndLockWait(const Cluster& cluster) {
+    v1::CloseSessionRequest request;
+    request.set_lost_sessions(true);
+    EXPECT_TRUE(cluster.MakeClient(kPatience)->CloseSession(request).ok());
+  }
   static int64_t NextNumberIn(const Cluster& cluster) {
     const auto client = cluster.MakeClient(kPatience);
     return Lock::Acquire(*client, {.key = "job"}).value()->number();
@@ -108,6 +113,8 @@ TEST_F(LockLibraryTest, NumbersGrowOverARecoveryThatLosesGrants) {
   ASSERT_EQ(recovered.exit_code, 0) << recovered.output;
   cluster_.Start(0);
   EXPECT_EQ(WriteUnder(early->number()), "LOCK_NOT_HELD");
+  EXPECT_EQ(Lock::Acquire(*client_, {.key = "other", .wait = seconds(0)}).value(), nullptr);
+  EndLockWait(cluster_);
   EXPECT_GT(NextNumberIn(cluster_), lost);
 }
 
@@ -121,6 +128,7 @@ TEST_F(LockLibraryTest, NumbersGrowOverTwoRestoresOfOneBackup) {
     ASSERT_NO_FATAL_FAILURE(StartWaiting(restored));
     const CommandResult result = Restore(restored);
     ASSERT_EQ(result.exit_code, 0) << result.output;
+    EndLockWait(restored);
     const int64_t before = std::exchange(last, NextNumberIn(restored));
     EXPECT_GT(last, before);
   }

@@ -86,7 +86,10 @@ ExitCode HoldLock(const CommandContext& context, const LockArgs& args) {
   }
   if (*acquired == nullptr) {
     context.err << Format(
-        "error: {} is held by another client; `kvorumctl entry get` shows the holder\n", args.name);
+        "error: {} is held by another client; `kvorumctl entry get` shows the holder, or "
+        "`kvorumctl "
+        "status` the wait after a restore\n",
+        args.name);
     return ExitCode::kConflict;
   }
   Lock& lock = **acquired;

@@ -23,6 +23,7 @@ struct RestoreArgs {
   std::string file;
   bool trusts_backup = false;
   bool brokers_stopped = false;
+  bool lock_holders_stopped = false;
   bool takes_over = false;
 };
 
@@ -32,7 +33,8 @@ const char* NextStepText(const v1::BackupSummary& summary, const RestoreArgs& ar
            "__cluster_metadata-0 aside, and run `kvorumctl cluster resume --brokers-stopped`.\n";
   }
   return args.trusts_backup ? "Brokers can become active as soon as they have registered.\n"
-                            : "Brokers stay fenced until `kvorumctl cluster resume`.\n";
+                            : "Brokers stay fenced until `kvorumctl cluster resume`.\n"
+                              "Tenants that have credentials do not serve until then either.\n";
 }
 
 std::string ResultText(const v1::BackupSummary& summary, const RestoreArgs& args,
@@ -120,7 +122,21 @@ Result<v1::ResumeKafkaResponse> ResumeKafka(const CommandContext& context, bool 
   return context.client->ResumeKafka(std::move(request));
 }
 
-ExitCode Resume(const CommandContext& context, const RestoreArgs& args) {
+std::optional<CallError> EndLockWait(const CommandContext& context) {
+  v1::CloseSessionRequest request;
+  request.set_lost_sessions(true);
+  *request.mutable_options() = context.MakeWriteOptions();
+  const Result<v1::CloseSessionResponse> answer = context.client->CloseSession(std::move(request));
+  if (!answer.ok()) {
+    return answer.error();
+  }
+  if (answer->was_open() && !context.json()) {
+    context.out << "locks are granted again\n";
+  }
+  return std::nullopt;
+}
+
+ExitCode ResumeBrokersAndTenants(const CommandContext& context, const RestoreArgs& args) {
   if (args.brokers_stopped) {
     const Result<v1::ResumeKafkaResponse> answer = ResumeKafka(context, /*brokers_stopped=*/true);
     if (!answer.ok()) {
@@ -169,6 +185,15 @@ ExitCode Resume(const CommandContext& context, const RestoreArgs& args) {
                 });
 }
 
+ExitCode Resume(const CommandContext& context, const RestoreArgs& args) {
+  const ExitCode code = ResumeBrokersAndTenants(context, args);
+  if (code != ExitCode::kOk || !args.lock_holders_stopped) {
+    return code;
+  }
+  const std::optional<CallError> error = EndLockWait(context);
+  return error.has_value() ? context.Fail(*error) : ExitCode::kOk;
+}
+
 }  // namespace
 
 void AddRestoreCommands(CLI::App& app, CommandContext& context) {
@@ -179,7 +204,7 @@ void AddRestoreCommands(CLI::App& app, CommandContext& context) {
                    "Restore this backup with its cluster id, or - for standard input")
       ->excludes(init->get_option("--cluster-id"));
   init->add_flag("--trust-backup", args->trusts_backup,
-                 "Let brokers become active after --from-backup without `cluster resume`");
+                 "Let brokers and tenants serve after --from-backup without `cluster resume`");
   init->add_flag("--take-over", args->takes_over,
                  "Serve the running Kafka brokers of the KRaft cluster that --from-backup holds")
       ->needs(init->get_option("--from-backup"))
@@ -197,7 +222,10 @@ void AddRestoreCommands(CLI::App& app, CommandContext& context) {
   });
   const auto of_resume = std::make_shared<RestoreArgs>();
   CLI::App* resume = AddVerb(*cluster, context, "resume",
-                             "Allow brokers to become active after a restore", &Resume, of_resume);
+                             "Let brokers and tenants serve after a restore", &Resume, of_resume);
+  resume->add_flag("--lock-holders-stopped", of_resume->lock_holders_stopped,
+                   "Grant locks at once. Stop every client that held a lock before the restore or "
+                   "the recovery first");
   resume->add_flag("--brokers-stopped", of_resume->brokers_stopped,
                    "Open the Kafka listener. Stop all Kafka brokers and copy their log directories "
                    "first");

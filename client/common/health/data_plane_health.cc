@@ -27,15 +27,26 @@ void AddHoldProblem(const v1::DataPlaneStatus& status, v1::HealthReport& report)
                "aside, and run `kvorumctl cluster resume --brokers-stopped`.",
                report);
   } else if (status.awaits_resume()) {
-    AddProblem(Kind::kAwaitsResume, Severity::kCritical,
-               "The cluster was restored from a backup. Until it is resumed, brokers stay fenced "
-               "and only super-users can write.",
-               "Start the brokers, review the ACLs, and run `kvorumctl cluster resume`.", report);
+    AddProblem(
+        Kind::kAwaitsResume, Severity::kCritical,
+        "The cluster was restored from a backup. Until it is resumed, brokers stay fenced "
+        "and only super-users can write. Tenants that have credentials do not serve.",
+        "Start the brokers, review the ACLs and bindings, and run `kvorumctl cluster resume`.",
+        report);
   } else if (status.unfencing_disabled()) {
     AddProblem(Kind::kUnfencingDisabled, Severity::kWarning,
                "broker.unfence.enable is false for all brokers, so a broker that restarts stays "
                "fenced.",
                "Run `kvorumctl cluster resume`, which deletes that config.", report);
+  }
+  if (status.lock_wait_ms() > 0) {
+    AddProblem(Kind::kLocksWaiting, Severity::kWarning,
+               fmt::format("No lock is granted for another {} s, because a holder from before the "
+                           "restore or the recovery may still be running.",
+                           (status.lock_wait_ms() + 999) / 1000),
+               "Wait, or stop all such holders and run `kvorumctl cluster resume "
+               "--lock-holders-stopped`.",
+               report);
   }
 }
 

@@ -55,6 +55,7 @@ enum class Kind {
   kBrokersStalled,
   kStoreFilling,
   kBrokersRefused,
+  kLocksWaiting,
 };
 
 // The names of the kinds, in the same order. They appear in JSON and in metrics, so they are
@@ -91,8 +92,9 @@ inline constexpr auto kKindNames = std::to_array<std::string_view>({"no_leader",
                                                                     "brokers_rejecting",
                                                                     "brokers_stalled",
                                                                     "store_filling",
-                                                                    "brokers_refused"});
-static_assert(kKindNames.size() == static_cast<size_t>(Kind::kBrokersRefused) + 1);
+                                                                    "brokers_refused",
+                                                                    "locks_waiting"});
+static_assert(kKindNames.size() == static_cast<size_t>(Kind::kLocksWaiting) + 1);
 
 // Adds a problem after those of the same severity, so that critical problems come first.
 void AddProblem(Kind kind, Severity severity, std::string text, std::string fix,

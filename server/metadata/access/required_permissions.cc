@@ -233,7 +233,11 @@ void AppendPermissions(const v1::RenewSessionRequest& request, RequiredPermissio
 }
 
 void AppendPermissions(const v1::CloseSessionRequest& request, RequiredPermissions& needs) {
-  needs.AddSession(request.session_id());
+  if (request.lost_sessions()) {
+    needs.Add({.level = v1::AccessRule::ON_CLUSTER, .operation = v1::ACL_OPERATION_ALTER});
+  } else {
+    needs.AddSession(request.session_id());
+  }
 }
 
 void AppendPermissions(const v1::AcquireLockRequest& request, RequiredPermissions& needs) {

@@ -7,7 +7,6 @@
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/brokers/broker_fencing.h"
 #include "server/metadata/entries/entries_commands.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/restored_image.h"
@@ -45,8 +44,7 @@ int64_t RemainingSeconds(const StoredEntry& entry, const StoreImage& store) {
 }
 
 bool IsExpiryClockRunning(const MetadataImage& image) {
-  return !image.entries().expiring.empty() &&
-         !(WasRestored(image.provenance()) && AreBrokersHeldBack(image.configs()));
+  return !image.entries().expiring.empty() && !AwaitsResume(image.provenance(), image.configs());
 }
 
 v1::MetadataRecord AdvanceExpiryClock(const StoreImage& store, int64_t seconds) {

@@ -17,6 +17,7 @@
 #include "server/metadata/kafka/kraft_voters.h"
 #include "server/metadata/policies/policy_check.h"
 #include "server/metadata/request_checks.h"
+#include "server/metadata/sessions/locks.h"
 #include "server/metadata/topics/rule_changes.h"
 
 namespace kvorum {
@@ -195,6 +196,11 @@ absl::StatusOr<CommandResult<v1::UpdateFeaturesResponse>> Execute(
       v1::FeatureLevelRecord& record = *result.records.emplace_back().mutable_feature_level();
       record.set_name(item.name());
       record.set_level(item.level());
+      if (item.name() == kMetadataVersionFeature) {
+        if (auto dropped = DropLongestTtl(context.image, item.level())) {
+          private_records.push_back(*std::move(dropped));
+        }
+      }
     }
     *item_result.mutable_status() = ToItemStatus(status);
   }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "server/base/errors.h"
@@ -10,6 +11,7 @@
 #include "server/base/status_macros.h"
 #include "server/metadata/entries/entries_commands.h"
 #include "server/metadata/request_checks.h"
+#include "server/metadata/restored_image.h"
 #include "server/metadata/sessions/sessions_commands.h"
 
 namespace kvorum {
@@ -24,6 +26,18 @@ v1::PutEntryRequest PutOfLock(const v1::AcquireLockRequest& request) {
   return put;
 }
 
+// `ttl_ms` is that of the holder's session, which can be older than level 12.
+v1::MetadataRecord NextGrantRecord(const CommandContext& context, int64_t ttl_ms) {
+  v1::MetadataRecord record;
+  v1::LockNumberRecord& grant = *record.mutable_lock_number();
+  grant.set_lock_number(NextLockNumber(context));
+  grant.set_generation(context.generation);
+  if (context.image.features().metadata_level() >= kTenantIsolationLevel) {
+    grant.set_longest_ttl_ms(std::max(ttl_ms, context.image.sessions().longest_ttl_ms()));
+  }
+  return record;
+}
+
 CommandResult<v1::AcquireLockResponse> GrantLock(const CommandContext& context,
                                                  const v1::SessionRecord& session,
                                                  v1::EntryRecord entry) {
@@ -33,9 +47,7 @@ CommandResult<v1::AcquireLockResponse> GrantLock(const CommandContext& context,
   result.response.set_lock_number(number);
   entry.set_lock_number(number);
   *result.records.emplace_back().mutable_entry() = std::move(entry);
-  v1::LockNumberRecord& grant = *result.records.emplace_back().mutable_lock_number();
-  grant.set_lock_number(number);
-  grant.set_generation(context.generation);
+  result.records.push_back(NextGrantRecord(context, session.ttl_ms()));
   if (has_waited) {
     v1::SessionRecord& served = *result.records.emplace_back().mutable_session() = session;
     served.clear_awaited_namespace();
@@ -57,6 +69,56 @@ int64_t NextLockNumber(const CommandContext& context) {
   return last->lock_number() + (last->generation() == context.generation ? 1 : kMoreThanWereLost);
 }
 
+bool MayHaveLostLocks(const MetadataImage& image, uint64_t generation) {
+  if (const auto& last = image.sessions().last_grant; last != nullptr) {
+    return last->generation() != generation;
+  }
+  // The first lock can be newer than the backup. A take-over from KRaft also counts as restored,
+  // but has lost nothing.
+  return WasRestored(image.provenance()) && !image.kafka().is_enabled();
+}
+
+Duration LongestSessionTtl(const MetadataImage& image) {
+  int64_t longest_ms = image.sessions().longest_ttl_ms();
+  for (const auto& [id, session] : image.sessions().sessions) {
+    longest_ms = std::max(longest_ms, session->ttl_ms());
+  }
+  return std::chrono::milliseconds(longest_ms);
+}
+
+v1::MetadataRecord EndLockWait(const CommandContext& context) {
+  return NextGrantRecord(context, /*ttl_ms=*/0);
+}
+
+std::optional<v1::MetadataRecord> RaiseLongestTtl(const MetadataImage& image, uint64_t generation,
+                                                  int64_t ttl_ms) {
+  if (image.features().metadata_level() < kTenantIsolationLevel ||
+      ttl_ms <= image.sessions().longest_ttl_ms()) {
+    return std::nullopt;
+  }
+  v1::MetadataRecord record;
+  v1::LockNumberRecord& bound = *record.mutable_lock_number();
+  if (const auto& last = image.sessions().last_grant; last != nullptr) {
+    bound = *last;
+  } else if (!MayHaveLostLocks(image, generation)) {
+    bound.set_generation(
+        generation);  // no restored cluster has generation 0, so its wait continues
+  }
+  bound.set_longest_ttl_ms(ttl_ms);
+  return record;
+}
+
+std::optional<v1::MetadataRecord> DropLongestTtl(const MetadataImage& image, int32_t level) {
+  if (level >= kTenantIsolationLevel || image.sessions().longest_ttl_ms() == 0) {
+    return std::nullopt;
+  }
+  const v1::LockNumberRecord& last = *image.sessions().last_grant;
+  v1::MetadataRecord record;
+  record.mutable_lock_number()->set_lock_number(last.lock_number() + 1);
+  record.mutable_lock_number()->set_generation(last.generation());
+  return record;
+}
+
 absl::StatusOr<CommandResult<v1::AcquireLockResponse>> AcquireLock(
     const CommandContext& context, const v1::AcquireLockRequest& request, bool is_willing_to_wait) {
   KVORUM_ASSIGN_OR_RETURN(const v1::SessionRecord* session,
@@ -74,7 +136,8 @@ absl::StatusOr<CommandResult<v1::AcquireLockResponse>> AcquireLock(
   }
   const v1::SessionRecord* first = context.image.sessions().FirstInQueue(lock);
   KVORUM_MUTANT(QueueJumped, first = nullptr);
-  if (held == nullptr && (first == nullptr || first == session)) {
+  if (held == nullptr && (first == nullptr || first == session) &&
+      !MayHaveLostLocks(context.image, context.generation)) {
     return GrantLock(context, *session, std::move(entry));
   }
   CommandResult<v1::AcquireLockResponse> result;

@@ -11,6 +11,7 @@
 #include "server/metadata/entries/entries_commands.h"
 #include "server/metadata/paging.h"
 #include "server/metadata/request_checks.h"
+#include "server/metadata/sessions/locks.h"
 
 namespace kvorum {
 namespace {
@@ -101,13 +102,26 @@ absl::StatusOr<CommandResult<v1::OpenSessionResponse>> Execute(
   session.set_principal(std::string(context.principal));
   session.set_generation(context.generation);
   result.response.set_session_id(session.session_id());
+  if (auto bound = RaiseLongestTtl(context.image, context.generation, session.ttl_ms())) {
+    result.records.push_back(*std::move(bound));
+  }
   return result;
 }
 
 absl::StatusOr<CommandResult<v1::CloseSessionResponse>> Execute(
     const CommandContext& context, const v1::CloseSessionRequest& request) {
-  KVORUM_RETURN_IF_ERROR(ValidateSessionId(request.session_id()));
   CommandResult<v1::CloseSessionResponse> result;
+  if (request.lost_sessions()) {
+    if (!request.session_id().empty()) {
+      return InvalidRequest("session_id and lost_sessions exclude each other; set one of them");
+    }
+    if (MayHaveLostLocks(context.image, context.generation)) {
+      result.records.push_back(EndLockWait(context));
+      result.response.set_was_open(true);
+    }
+    return result;
+  }
+  KVORUM_RETURN_IF_ERROR(ValidateSessionId(request.session_id()));
   if (const v1::SessionRecord* session = context.image.sessions().Find(request.session_id())) {
     result.records = EndSession(context.image, *session);
     result.response.set_was_open(true);

@@ -69,7 +69,9 @@ void SessionsImage::Replay(const v1::RemoveSessionRecord& record, Offset offset)
 
 void SessionsImage::Replay(const v1::LockNumberRecord& record, Offset offset) {
   if (last_grant != nullptr) {
-    KVORUM_CHECK(record.lock_number() > last_grant->lock_number(),
+    KVORUM_CHECK(record.lock_number() > last_grant->lock_number() ||
+                     (record.lock_number() == last_grant->lock_number() &&
+                      record.longest_ttl_ms() > last_grant->longest_ttl_ms()),
                  "offset {}: lock number {} after {}", offset, record.lock_number(),
                  last_grant->lock_number());
     state_hash -= EntityHash(v1::MetadataRecord::kLockNumber, *last_grant);

@@ -32,7 +32,7 @@ struct SessionsImage {
   PersistentMap<Uuid, Record> sessions;
   PersistentMap<QueuePlace, Record> queues;  // keys point into the record's strings
   PersistentMap<std::string, size_t> count_by_principal;
-  std::shared_ptr<const v1::LockNumberRecord> last_grant;  // null: no lock was ever granted
+  std::shared_ptr<const v1::LockNumberRecord> last_grant;  // null before the first such record
   uint64_t state_hash = 0;
 
   // Returns null if there is no such session or `session_id` is not a UUID.
@@ -40,6 +40,10 @@ struct SessionsImage {
   // Returns null if no session waits for the lock.
   const v1::SessionRecord* FirstInQueue(const EntryKey& lock) const;
   size_t CountOf(std::string_view principal) const;
+  // Returns the longest time to live that a session has had, or 0 below level 12.
+  int64_t longest_ttl_ms() const {
+    return last_grant == nullptr ? 0 : last_grant->longest_ttl_ms();
+  }
 
   void Replay(const v1::SessionRecord& record, Offset offset);
   void Replay(const v1::RemoveSessionRecord& record, Offset offset);

@@ -37,7 +37,8 @@ An [ephemeral node](../development/partitioned-services.md#permissions) is not a
 RegisterBroker, ClaimPartitions and a Subscribe with `hosted_by_node`, it needs CLUSTER_ACTION on its topics.
 
 A [blocked](../operations/security.md#respond-to-a-stolen-key) principal can call none of these methods
-except `DescribeNode`. A `Put` that makes an existing entry ephemeral also needs DELETE, unless the
+except `DescribeNode`. Closing `lost_sessions` needs ALTER on the cluster.
+A `Put` that makes an existing entry ephemeral also needs DELETE, unless the
 entry is already one of the caller's ephemeral entries. Naming a topic by its id also needs DESCRIBE.
 
 | Method | The caller needs |

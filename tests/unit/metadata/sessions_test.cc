@@ -189,9 +189,30 @@ TEST_F(SessionsTest, NumbersGrowOverEachRestoreOfOneBackup) {
     world_.GoOnFrom(restored);
     ++generation_;
     wall_ms_ += passed_ms;
+    EXPECT_EQ(Acquire(Open()), 0) << "a holder from after the backup may still run";
+    v1::CloseSessionRequest lost_sessions;
+    lost_sessions.set_lost_sessions(true);
+    ASSERT_TRUE(Applied(Execute(Context(), lost_sessions)).ok());
     const int64_t number = Acquire(Open());
     EXPECT_GT(number, std::exchange(lost, int64_t{number}));
   }
+}
+
+TEST_F(SessionsTest, TheLongestTimeToLiveSurvivesARestoreButNotADowngrade) {
+  Close(TryOpen(600).value().session_id());
+  Acquire(Open());
+  const auto restored = RestoredImage(world_.shared_image(), RestoredBrokers::kMayServe).value();
+  EXPECT_EQ(LongestSessionTtl(*restored), std::chrono::seconds(600));
+  EXPECT_TRUE(MayHaveLostLocks(*restored, generation_ + 1));
+  EXPECT_FALSE(MayHaveLostLocks(world_.image(), generation_));
+
+  v1::UpdateFeaturesRequest downgrade;
+  downgrade.add_updates()->set_name(kMetadataVersionFeature);
+  downgrade.mutable_updates(0)->set_level(kTenantsLevel);
+  downgrade.mutable_updates(0)->set_upgrade_type(v1::FEATURE_UPGRADE_TYPE_SAFE_DOWNGRADE);
+  ASSERT_EQ(world_.Run(downgrade).value().results(0).status().code(), 0);
+  ASSERT_TRUE(TryOpen(900).ok());
+  EXPECT_EQ(world_.image().sessions().longest_ttl_ms(), 0);
 }
 
 TEST_F(SessionsTest, ARecoveredClusterHonoursNoOlderSession) {

@@ -109,6 +109,7 @@ public class LifecycleTest {
       cluster.launch(1);
       cluster.awaitLog(1, "kvorumd waiting");
       cluster.run("kvorumctl cluster init --from-backup backup --trust-backup");
+      cluster.run("kvorumctl cluster resume --lock-holders-stopped");
       long restored = cluster.client.putEntry(Fixtures.putOf("k")).getHeader().getApplied()
           .getGeneration();
       eventually(() -> observer.progress().position().map(Position::getGeneration)
