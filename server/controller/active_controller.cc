@@ -44,7 +44,8 @@ ActiveController::ActiveController(const ControllerConfig& config, uint64_t gene
           config.broker_session_timeout, plan_,
           [this](BrokerId broker) { replies_.OnReport(broker); }, config.broker_network),
       replies_(config_, generation, plan_, log, brokers_.sessions()),
-      sessions_({config_, plan_, replies_, [this](Now now) { return MakeContext(now); }}),
+      sessions_(
+          {config_, plan_, replies_, [this](Now now) { return MakeContext(now); }, generation}),
       shards_(plan_, generation, config.policy.max_lease),
       requests_(config.requests, plan_),
       balancing_(config.leader_balance_interval, config.leader_balance_max_changes,
@@ -321,10 +322,12 @@ void ActiveController::OnCommitted(Now now, ImagePtr committed) {
   if (Follow(*plan_.committed(), committed_brokers_)) {
     replies_.OnBrokersChanged();
   }
-  if (config_.access.authorization == Authorization::kOn &&
-      Follow(*plan_.committed(), committed_acls_)) {
+  if (config_.access.can_refuse() && Follow(*plan_.committed(), committed_acls_)) {
     brokers_.EndHoldsIf([this](BrokerId broker, const CallerPtr& caller) {
-      return !Authorizer(plan_.committed()->acls(), *caller).AllowsToBe(broker);
+      const AclsImage& acls = plan_.committed()->acls();
+      return config_.access.authorization == Authorization::kOn
+                 ? !Authorizer(acls, *caller).AllowsToBe(broker)
+                 : config_.access.Blocks(acls, caller.get());
     });
   }
   replies_.OnCommitted();

@@ -34,6 +34,9 @@ bool HasRoomForReply(const ClientSessions::Ports& ports) {
 
 void ClientSessions::Start(TimePoint now) {
   started_ = now;
+  lock_wait_end_ = MayHaveLostLocks(image(), ports_.generation)
+                       ? now + std::max(LongestSessionTtl(image()), ports_.config.policy.max_lease)
+                       : kNever;
   sweep_from_ = Uuid();
   ContinueSweep(now);
 }
@@ -41,7 +44,16 @@ void ClientSessions::Start(TimePoint now) {
 void ClientSessions::Stop() {
   EndWaits(kNever);
   sweep_from_.reset();
+  lock_wait_end_ = kNever;
   ports_.plan.Discard(std::make_shared<Deadlines<std::string>>(std::exchange(expiries_, {})));
+}
+
+Duration ClientSessions::RemainingLockWait(TimePoint now) const {
+  // A cluster without sessions is not reported as degraded.
+  const SessionsImage& sessions = image().sessions();
+  return lock_wait_end_ == kNever || (sessions.last_grant == nullptr && sessions.sessions.empty())
+             ? Duration::zero()
+             : std::max<Duration>(lock_wait_end_ - now, std::chrono::milliseconds(1));
 }
 
 void ClientSessions::GiveWholeTime(TimePoint now, const v1::SessionRecord& session) {
@@ -91,8 +103,12 @@ void ClientSessions::OnEnding(const v1::SessionRecord& session) {
 bool ClientSessions::IsBlocked(std::string_view principal) const {
   const AccessPolicy& access = ports_.config.access;
   const AclsImage& acls = image().acls();
-  return access.authorization == Authorization::kOn && acls.block_states.Contains(principal) &&
-         acls.IsBlocked(principal, access.RoleOf(principal) == PrincipalRole::kSuperUser);
+  if (!access.can_refuse() || !acls.block_states.Contains(principal)) {
+    return false;
+  }
+  const Caller owner{.principal = std::string(principal),
+                     .is_super_user = access.RoleOf(principal) == PrincipalRole::kSuperUser};
+  return acls.IsBlocked(principal, owner.is_super_user) && access.Blocks(acls, &owner);
 }
 
 void ClientSessions::ContinueSweep(TimePoint now) {
@@ -115,6 +131,9 @@ void ClientSessions::ContinueSweep(TimePoint now) {
 
 void ClientSessions::HandleTimer(Now now) {
   ContinueSweep(now.now);
+  if (now.now >= lock_wait_end_ && MayHaveLostLocks(image(), ports_.generation)) {
+    ports_.plan.AppendBatch(now, {EndLockWait(ports_.make_context(now))});
+  }
   for (size_t count = 0; count < kExpiryRecordsPerTurn;) {
     const std::optional<std::string> id = expiries_.FirstDue(now.now);
     if (!id.has_value()) {
@@ -187,6 +206,12 @@ absl::StatusOr<v1::AcquireLockResponse> ClientSessions::DecideAndAppend(Now now,
 void ClientSessions::WakeWaiters(Now now) {
   if (std::exchange(may_have_new_block_, false)) {
     sweep_from_ = Uuid();
+  }
+  if (lock_wait_end_ != kNever && !MayHaveLostLocks(image(), ports_.generation)) {
+    lock_wait_end_ = kNever;
+    for (const auto& [id, call] : parked_) {
+      left_locks_.emplace_back(call.request.namespace_(), call.request.key());
+    }
   }
   for (const std::string& id : std::exchange(ended_, {})) {
     Wake(now, id);

@@ -14,17 +14,16 @@ OpenDownloads::RevokedFlag OpenDownloads::Add(CallerPtr caller) {
 }
 
 void OpenDownloads::Reauthorize(const AccessPolicy& policy, const MetadataImage& image) {
-  if (policy.authorization != Authorization::kOn) {
-    return;
-  }
   std::erase_if(downloads_, [&](const Download& download) {
     const std::shared_ptr<OneWayFlag> is_revoked = download.is_revoked.lock();
     if (is_revoked == nullptr) {
       return true;
     }
-    if (!Authorize(policy, AuthorizationContext(image), download.caller,
-                   v1::DownloadBackupRequest())
-             .status.ok()) {
+    if (policy.Blocks(image.acls(), download.caller.get()) ||
+        (policy.authorization == Authorization::kOn &&
+         !Authorize(policy, AuthorizationContext(image), download.caller,
+                    v1::DownloadBackupRequest())
+              .status.ok())) {
       is_revoked->Set();
     }
     return is_revoked->is_set();

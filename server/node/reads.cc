@@ -68,7 +68,8 @@ bool Reads::IsAhead(const controller::Query& query) const {
 }
 
 absl::Status Reads::CheckPermission(const AccessPolicy& policy, const Waiting& waiting) const {
-  if (policy.authorization != Authorization::kOn) {
+  if (policy.authorization != Authorization::kOn &&
+      !policy.Blocks(ports_.applier.image()->acls(), waiting.context.caller.get())) {
     return absl::OkStatus();
   }
   const AuthorizationContext state(*ports_.applier.image());

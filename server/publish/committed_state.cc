@@ -11,7 +11,7 @@ CommittedState::CommittedState(const PublisherConfig& config)
 void CommittedState::OnCommit(const CommittedUpdate& update) {
   tail_.Append(MakeTailEntry(update, config_.generation, config_.max_message_bytes));
   filtered_.OnCommit(update);
-  if (config_.access.is_on()) {
+  if (config_.access.can_refuse()) {
     acl_changes_.OnCommit(update);
   }
 }
@@ -20,7 +20,7 @@ void CommittedState::OnImage(const std::shared_ptr<const MetadataImage>& image) 
   is_known_ = true;
   image_ = image;
   position_ = image->provenance().position();
-  if (config_.access.is_on()) {
+  if (config_.access.can_refuse()) {
     acl_changes_.OnImage(std::get<SharedImage<AclsImage>>(image->images()), position_.offset,
                          /*is_contiguous=*/position_ == tail_.end());
   }

@@ -178,15 +178,15 @@ absl::StatusOr<Filter> FilterFor(const AccessPolicy& policy, const Authorization
                                  const CallerPtr& caller, const v1::SubscribeRequest& request) {
   const std::string& method = AccessOf<v1::SubscribeRequest>().method;
   const bool is_enforced = policy.authorization == Authorization::kOn;
+  if (caller != nullptr) {
+    KVORUM_RETURN_IF_ERROR(CheckNotBlocked(policy, grounds.acls, *caller, method));
+  }
   if (!policy.is_on()) {
     return SubscriptionFilter::Parse(request);
   }
   if (caller == nullptr) {
     Report(policy, nullptr, method, Permission());
     return is_enforced ? RefusalOf(nullptr, Permission()) : SubscriptionFilter::Parse(request);
-  }
-  if (absl::Status status = CheckNotBlocked(policy, grounds.acls, *caller, method); !status.ok()) {
-    return status;
   }
   if (request.filter().has_hosted_by_node()) {
     RequiredPermissions needs(AccessOf<v1::SubscribeRequest>());

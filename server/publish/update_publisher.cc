@@ -119,7 +119,7 @@ SubscriptionId UpdatePublisher::Subscribe(TimePoint now, const v1::SubscribeRequ
   if (request.skip_empty_commits() || request.filter().has_hosted_by_node()) {
     subscription.cursor().SkipEmptyCommits();
   }
-  if (config_.access.is_on()) {
+  if (config_.access.can_refuse()) {
     subscription.SetAccess(std::make_unique<StreamAccess>(caller, request));
     // Between two images, the stream holds its place until the next one authorizes it.
     const std::shared_ptr<const MetadataImage> image = ImageForChecks();

@@ -35,10 +35,14 @@ PrincipalRole RoleOfOwner(const CertificateOwner& owner) {
 AccessPolicy AccessPolicyOf(const SecuritySettings& settings, DenialObserver& refusals) {
   return {.authorization = AuthorizationOf(settings.authorization),
           .observer = &refusals,
-          .find_role = [shared = std::make_shared<const SecuritySettings>(settings)](
-                           std::string_view principal) {
-            return RoleOfOwner(OwnerOfPrincipal(principal, *shared));
-          }};
+          .find_role =
+              [shared =
+                   std::make_shared<const SecuritySettings>(settings)](std::string_view principal) {
+                return RoleOfOwner(OwnerOfPrincipal(principal, *shared));
+              },
+          .identifies_callers = settings.identifies_callers(),
+          .admits_anonymous = settings.admits_anonymous(),
+          .has_super_users = !settings.super_users.empty()};
 }
 
 SuperUserCheck SuperUserCheckOf(const SecuritySettings& settings, DenialObserver& refusals) {

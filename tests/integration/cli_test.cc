@@ -194,11 +194,15 @@ TEST_F(CliTest, ConfigsQuotasAclsCredentialsFeaturesAndProducerIds) {
           "--operation", "read"});
   Expect(kUsage, "--yes", {"acl", "delete", "--principal", "User:alice"});
   Expect(kOk, "deleted 1", {"acl", "delete", "--principal", "User:alice", "--yes"});
-  Expect(kOk, "DENY", {"acl", "block", "User:broker-7"});
-  const auto blocks = RunJson({"acl", "list", "--principal", "User:broker-7"});
-  EXPECT_EQ(blocks.fields().at("acls").list_value().values_size(),
-            v1::AclResourceType_descriptor()->value_count() - 2);  // all but UNSPECIFIED and ANY
-  Expect(kOk, "deleted", {"acl", "delete", "--principal", "User:broker-7", "--yes"});
+  if (std::getenv("KVORUM_TLS_DIRECTORY") == nullptr) {
+    Expect(kFailed, "require mutual TLS", {"acl", "block", "User:broker-7"});
+  } else {
+    Expect(kOk, "DENY", {"acl", "block", "User:broker-7"});
+    const auto blocks = RunJson({"acl", "list", "--principal", "User:broker-7"});
+    EXPECT_EQ(blocks.fields().at("acls").list_value().values_size(),
+              v1::AclResourceType_descriptor()->value_count() - 2);  // all but UNSPECIFIED and ANY
+    Expect(kOk, "deleted", {"acl", "delete", "--principal", "User:broker-7", "--yes"});
+  }
 
   const std::string file = cluster_.path() + "/password";
   std::ofstream(file) << "correct horse\n";

@@ -28,13 +28,17 @@ std::string AddressText(const std::string& bytes) {
   return text.data();
 }
 
+bool IsCallerBlocked(const Call& call) {
+  return call.state.config.access.policy.Blocks(*call.state.image.acls, call.caller.get());
+}
+
 Error Refuse(Call& call, const AccessPolicy& policy, const Permission& need) {
   const bool is_current = call.state.is_current(call.host.now().now);
   const bool is_reported = is_current && ++call.refusals <= kMaxReportedRefusals;
   if (is_reported) {
     Report(policy, call.caller.get(), fmt::format("Kafka/{}", call.api), need);
   }
-  if (policy.authorization == Authorization::kLog) {
+  if (policy.authorization == Authorization::kLog && !IsCallerBlocked(call)) {
     return {};
   }
   if (!is_current) {  // a newer ACL may permit the request
@@ -94,7 +98,7 @@ absl::StatusOr<CallerPtr> ForwardedCaller(const AccessConfig& config,
 bool MayActAsBroker(const ClusterState& state, const Caller& caller,
                     std::optional<BrokerId> broker) {
   if (!state.config.access.always_authorizes_brokers && !state.config.access.policy.is_on()) {
-    return true;
+    return !state.config.access.policy.Blocks(*state.image.acls, &caller);
   }
   return Authorizer(*state.image.acls, caller)
       .AllowsToBe(broker.value_or(caller.broker_id.value_or(BrokerId(-1))));
@@ -110,8 +114,9 @@ size_t MaxRequestBytes(const ClusterState& state, const Caller& caller) {
 
 bool Allows(const Call& call, v1::AclOperation operation, v1::AclResourceType type,
             std::string_view name) {
-  return !call.state.config.access.policy.is_on() ||
-         Authorizer(*call.state.image.acls, *call.caller).Allows(operation, type, name);
+  return call.state.config.access.policy.is_on()
+             ? Authorizer(*call.state.image.acls, *call.caller).Allows(operation, type, name)
+             : !IsCallerBlocked(call);
 }
 
 Error Authorize(Call& call, v1::AclOperation operation, v1::AclResourceType type,

@@ -9,7 +9,6 @@
 
 #include "client/common/text/utf8.h"
 #include "server/base/errors.h"
-#include "server/metadata/brokers/broker_fencing.h"
 #include "server/metadata/claims/ephemeral_nodes.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/restored_image.h"
@@ -102,7 +101,7 @@ class Bench {
         caller_(caller),
         method_(method),
         authorizer_(grounds.acls, caller),
-        is_unsure_(WasRestored(grounds.provenance) && AreBrokersHeldBack(grounds.configs)) {}
+        is_unsure_(AwaitsResume(grounds.provenance, grounds.configs)) {}
 
   // Returns OK if the caller has `need`, and the reason for the denial otherwise.
   absl::Status Check(const Permission& need) const {
@@ -378,13 +377,10 @@ absl::Status AuthorizeSuperUser(const AccessPolicy& policy, const Caller* caller
 absl::Status CheckNotBlocked(const AccessPolicy& policy, const AclsImage& acls,
                              const Caller& caller, std::string_view method,
                              const Permission& need) {
-  if (!policy.is_on() || !acls.IsBlocked(caller)) {
+  if (!policy.Blocks(acls, &caller)) {
     return absl::OkStatus();
   }
-  Report(policy, &caller, method, need);
-  if (policy.authorization == Authorization::kLog) {
-    return absl::OkStatus();
-  }
+  Report({.authorization = Authorization::kOn, .observer = policy.observer}, &caller, method, need);
   return MakeError(
       KindOf(need.type).reason,
       fmt::format("{} is blocked; an administrator can undo that with `kvorumctl acl unblock`",
@@ -412,17 +408,17 @@ AuthorizationResult AuthorizePermissions(const AccessPolicy& policy,
                                          const RequiredPermissions& needs) {
   const bool is_enforced = policy.authorization == Authorization::kOn;
   AuthorizationResult decision;
+  if (policy.Blocks(grounds.acls, caller)) {
+    decision.status = CheckNotBlocked(policy, grounds.acls, *caller, needs.method(),
+                                      needs.all().empty() ? Permission() : needs.all().front());
+    return decision;
+  }
   if (!is_enforced && caller != nullptr && caller->is_kafka) {
     return decision;  // the Kafka listener has already logged what would be refused
   }
   if (caller == nullptr) {
     Report(policy, caller, needs.method(), Permission());
     decision.status = is_enforced ? RefusalOf(caller, Permission()) : absl::OkStatus();
-    return decision;
-  }
-  if (grounds.acls.IsBlocked(*caller)) {
-    decision.status = CheckNotBlocked(policy, grounds.acls, *caller, needs.method(),
-                                      needs.all().empty() ? Permission() : needs.all().front());
     return decision;
   }
   const Bench bench(policy, grounds, *caller, needs.method());

@@ -44,8 +44,19 @@ struct AccessPolicy {
   Authorization authorization = Authorization::kOff;
   DenialObserver* observer = nullptr;  // if null, denials are not reported
   std::function<PrincipalRole(std::string_view principal)> find_role = nullptr;
+  bool identifies_callers = false;
+  bool admits_anonymous = false;  // a caller can connect without a certificate or a login
+  bool has_super_users = true;
 
   bool is_on() const { return authorization != Authorization::kOff; }
+  // Returns true if a change of the ACLs or blocks can end a caller's access.
+  bool can_refuse() const { return is_on() || identifies_callers; }
+  // Returns true if a block applies to `caller`, which is null if it is not authenticated. Unless
+  // ACLs are enforced, blocks apply only to callers with a certificate or a login.
+  bool Blocks(const AclsImage& acls, const Caller* caller) const {
+    return caller != nullptr && acls.IsBlocked(*caller) &&
+           (authorization == Authorization::kOn || caller->principal != "User:ANONYMOUS");
+  }
   PrincipalRole RoleOf(std::string_view principal) const {
     return find_role ? find_role(principal) : PrincipalRole::kUser;
   }
@@ -98,8 +109,8 @@ void Report(const AccessPolicy& policy, const Caller* caller, std::string_view m
 absl::Status AuthorizeSuperUser(const AccessPolicy& policy, const Caller* caller,
                                 std::string_view method);
 
-// Reports a blocked caller, and refuses it if authorization is enforced. The error has the reason
-// that a denial of `need` would have. Authorize and AuthorizePermissions include this check.
+// Reports and refuses a blocked caller, even if authorization is off. The error has the reason that
+// a denial of `need` would have. Authorize and AuthorizePermissions include this check.
 absl::Status CheckNotBlocked(const AccessPolicy& policy, const AclsImage& acls,
                              const Caller& caller, std::string_view method,
                              const Permission& need = {});
@@ -114,13 +125,13 @@ AuthorizationResult AuthorizePermissions(const AccessPolicy& policy,
 // Returns the error for a request that fails as a whole because one item was refused.
 absl::Status RefuseForItem(int index, const absl::Status& fault);
 
-// Authorizes `request` for `caller`, which is null if it is not authenticated. Costs only a branch
+// Authorizes `request` for `caller`, which is null if it is not authenticated. Only blocks apply
 // if authorization is off.
 template <typename Request>
 AuthorizationResult Authorize(const AccessPolicy& policy, const AuthorizationContext& grounds,
                               const CallerPtr& caller, const Request& request) {
-  if (!policy.is_on() ||
-      (caller != nullptr && caller->is_super_user && !grounds.acls.IsBlocked(*caller))) {
+  if ((!policy.is_on() || (caller != nullptr && caller->is_super_user)) &&
+      !policy.Blocks(grounds.acls, caller.get())) {
     return {};
   }
   AuthorizationResult decision =

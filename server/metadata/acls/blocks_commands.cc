@@ -75,6 +75,39 @@ absl::Status CheckCanBeBlocked(const CommandContext& context, std::string_view p
   }
 }
 
+// Returns true if a blocked caller can drop its credentials and still use the gRPC listeners.
+bool CanEvadeBlocks(const CommandContext& context) {
+  return context.access != nullptr && context.access->authorization != Authorization::kOn &&
+         context.access->admits_anonymous;
+}
+
+// Refuses a block that would stop no caller, or that no caller could undo.
+absl::Status CheckBlockTakesEffect(const CommandContext& context,
+                                   const v1::BlockPrincipalRequest& request) {
+  const AccessPolicy* access = context.access;
+  if (access == nullptr || access->authorization == Authorization::kOn) {
+    return absl::OkStatus();
+  }
+  const std::string& principal = request.principal();
+  const bool applies_elsewhere = context.image.tenants().by_principal.Contains(principal) ||
+                                 (context.image.kafka().is_enabled() && request.deny_on_brokers());
+  if (CanEvadeBlocks(context) && !applies_elsewhere) {
+    return InvalidRequest(fmt::format(
+        "blocking {} would have no effect, because the controllers accept callers without a "
+        "certificate; require mutual TLS first",
+        ShownText(principal)));
+  }
+  const bool covers_caller = principal == kEveryPrincipal ||
+                             (context.caller != nullptr && context.caller->HasPrincipal(principal));
+  if (covers_caller && !access->has_super_users && !access->admits_anonymous) {
+    return InvalidRequest(fmt::format(
+        "blocking {} would lock you out, and there is no super-user to undo it; set super-users "
+        "on the controllers first",
+        ShownText(principal)));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status CheckBlockLimit(const CommandContext& context, std::string_view principal) {
   const MetadataImage& image = context.image;
   const auto& states = image.acls().block_states;
@@ -98,13 +131,15 @@ void AddBlockWarnings(const CommandContext& context, const v1::BlockPrincipalReq
                       v1::BlockPrincipalResponse& response) {
   const std::string& principal = request.principal();
   const AclsImage& acls = context.image.acls();
-  if (context.access == nullptr || context.access->authorization != Authorization::kOn) {
+  const bool enforces_acls =
+      context.access != nullptr && context.access->authorization == Authorization::kOn;
+  if (CanEvadeBlocks(context)) {
     response.add_warnings(
-        "the controllers do not enforce this block, because their setting authorization is not on; "
-        "only the etcd listener and a secured Kafka listener refuse a blocked caller");
+        "the block covers the etcd listener and Kafka's brokers, but the client port still accepts "
+        "callers without a certificate");
   } else if (!principal.starts_with(kUserType)) {
     response.add_warnings("the controllers know only principals that begin with User:");
-  } else if (principal != kEveryPrincipal && !HasAllowAcl(acls, principal) &&
+  } else if (enforces_acls && principal != kEveryPrincipal && !HasAllowAcl(acls, principal) &&
              RoleOfBlocked(context, principal) != PrincipalRole::kBroker) {
     response.add_warnings(
         fmt::format("no ALLOW ACL names {}; check the spelling, which `kvorumctl whoami` prints",
@@ -166,6 +201,7 @@ std::vector<AclsImage::RecordPtr> AclsOfBlock(const MetadataImage& image,
 absl::StatusOr<CommandResult<v1::BlockPrincipalResponse>> Execute(
     const CommandContext& context, const v1::BlockPrincipalRequest& request) {
   KVORUM_RETURN_IF_ERROR(CheckCanBeBlocked(context, request.principal()));
+  KVORUM_RETURN_IF_ERROR(CheckBlockTakesEffect(context, request));
   KVORUM_RETURN_IF_ERROR(CheckBlockLimit(context, request.principal()));
   const MetadataImage& image = context.image;
   const v1::BlockRecord* stored = image.blocks().Find(request.principal());

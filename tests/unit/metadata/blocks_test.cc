@@ -114,8 +114,21 @@ TEST_F(BlocksTest, WarnsIfItMayHaveNoEffect) {
   EXPECT_THAT(RunBlock("Group:ops").value().warnings(), ElementsAre(HasSubstr("User:")));
   EXPECT_THAT(RunBlock("User:broker-7").value().warnings(), IsEmpty());
   policy_.authorization = Authorization::kLog;
-  EXPECT_THAT(RunBlock("User:bob").value().warnings(), ElementsAre(HasSubstr("not enforce")));
+  EXPECT_THAT(RunBlock("User:bob").value().warnings(), IsEmpty());
+  EXPECT_FALSE(MayList(UserCaller("bob")));
+}
+
+TEST_F(BlocksTest, WithoutAuthorizationABlockAppliesOrIsRefused) {
+  policy_.authorization = Authorization::kOff;
+  policy_.admits_anonymous = true;
+  EXPECT_THAT(MessageOf(RunBlock("User:bob").status()), HasSubstr("require mutual TLS"));
+  policy_.admits_anonymous = false;
+  policy_.has_super_users = false;
+  EXPECT_THAT(MessageOf(RunBlock("User:*").status()), HasSubstr("no super-user"));
   EXPECT_TRUE(MayList(UserCaller("bob")));
+  ASSERT_TRUE(RunBlock("User:bob").ok());
+  EXPECT_FALSE(MayList(UserCaller("bob")));
+  EXPECT_TRUE(MayList(UserCaller("carol")));
 }
 
 TEST_F(BlocksTest, ARecordAlsoStopsASuperUserOfAnotherControllerAndAnEarlierSpelling) {
