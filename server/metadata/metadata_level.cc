@@ -6,6 +6,8 @@
 #include <tuple>
 
 #include "server/base/errors.h"
+#include "server/base/overloaded.h"
+#include "server/metadata/configs/config_keys.h"
 
 namespace kvorum {
 namespace {
@@ -18,9 +20,34 @@ int32_t LevelOfFirst(const Image& image) {
   return records.Next(record) ? MinMetadataLevel(record) : kMinMetadataLevel;
 }
 
+// Returns whether `record` is of an earlier kind, but has content that level 12 introduced.
+bool NeedsTenantIsolationLevel(const v1::MetadataRecord& record) {
+  switch (record.record_case()) {
+    case v1::MetadataRecord::kConfig:
+      return record.config().resource_type() == v1::CONFIG_RESOURCE_TYPE_TOPIC &&
+             record.config().name() == kSuspectPartitions;
+    case v1::MetadataRecord::kLockNumber:
+      return record.lock_number().longest_ttl_ms() != 0;
+    default:
+      return false;
+  }
+}
+
+int32_t LevelOfConfigs(const ConfigsImage& configs) {
+  for (const auto& [key, config] : configs.configs) {
+    if (key.type == v1::CONFIG_RESOURCE_TYPE_TOPIC && key.name == kSuspectPartitions) {
+      return kTenantIsolationLevel;
+    }
+  }
+  return kMinMetadataLevel;
+}
+
 }  // namespace
 
 int32_t MinMetadataLevel(const v1::MetadataRecord& record) {
+  if (NeedsTenantIsolationLevel(record)) {
+    return kTenantIsolationLevel;
+  }
   if (record.write_reason().has_outcome()) {
     return kTenantsLevel;
   }
@@ -45,7 +72,13 @@ absl::Status CheckLevelAllows(const std::vector<v1::MetadataRecord>& records, in
 }
 
 int32_t MetadataLevelInUse(const MetadataImage& image) {
-  return std::apply([](const auto&... images) { return std::max({LevelOfFirst(*images)...}); },
+  const Overloaded level_of{
+      [](const auto& domain) { return LevelOfFirst(domain); },
+      // A downgrade drops the longest time to live.
+      [](const SessionsImage& /*sessions*/) { return int32_t{kMinMetadataLevel}; },
+      [](const ConfigsImage& configs) { return LevelOfConfigs(configs); },
+  };
+  return std::apply([&](const auto&... images) { return std::max({level_of(*images)...}); },
                     image.images());
 }
 

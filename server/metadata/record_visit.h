@@ -138,7 +138,7 @@ inline constexpr int32_t kMaxMetadataLevel = kTenantIsolationLevel;
 // The metadata that prevents a downgrade, for each level above kMinMetadataLevel.
 inline constexpr std::array kHeldFromLevel = {
     "tenants",
-    "settings of tenants that level 11 cannot store",
+    "settings of tenants that level 11 cannot store, or the config suspect.partitions",
 };
 static_assert(kHeldFromLevel.size() == kMaxMetadataLevel - kMinMetadataLevel);
 

@@ -170,6 +170,10 @@ void ShardManager::ForgetReleasedPartitions(const Topic& topic) {
 void ShardManager::AppendParking(Now now, const Topic& topic, const HeldBackPartitions& held_back) {
   std::vector<v1::MetadataRecord> records = UpdateParking(
       image(), topic, held_back, std::exchange(memories_[topic.id].parked_by_operator, {}));
+  if (auto suspects =
+          UpdateSuspects(image(), topic, failures_->suspects().OfTopic(now.now, topic.id))) {
+    records.push_back(*std::move(suspects));
+  }
   if (!records.empty()) {
     records.emplace_back().mutable_write_reason()->set_reason(
         "the controller parks partitions that crash their nodes, and tries them again later");

@@ -3,6 +3,10 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <string>
+#include <string_view>
+#include <utility>
+
 #include "server/metadata/claims/parking.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/record_visit.h"
@@ -10,19 +14,19 @@
 namespace kvorum::shards {
 namespace {
 
-v1::MetadataRecord RecordOfList(const Topic& topic, const char* name,
-                                const std::set<int32_t>& indexes) {
+template <typename Items>
+v1::MetadataRecord RecordOfList(const Topic& topic, const char* name, const Items& items) {
   const auto set_key = [&](auto& config) {
     config.set_resource_type(v1::CONFIG_RESOURCE_TYPE_TOPIC);
     config.set_resource_name(*topic.name);
     config.set_name(name);
   };
   v1::MetadataRecord record;
-  if (indexes.empty()) {
+  if (items.empty()) {
     set_key(*record.mutable_remove_config());
   } else {
     set_key(*record.mutable_config());
-    record.mutable_config()->set_value(fmt::format("{}", fmt::join(indexes, ",")));
+    record.mutable_config()->set_value(fmt::format("{}", fmt::join(items, ",")));
   }
   return record;
 }
@@ -54,6 +58,44 @@ std::vector<v1::MetadataRecord> UpdateParking(const MetadataImage& image, const 
     records.push_back(RecordOfList(topic, kParkedByController, own));
   }
   return records;
+}
+
+std::map<int32_t, int> StoredSuspects(const MetadataImage& image, const Topic& topic) {
+  std::map<int32_t, int> suspects;
+  const std::string* list =
+      image.configs().Find({v1::CONFIG_RESOURCE_TYPE_TOPIC, *topic.name, kSuspectPartitions});
+  if (list == nullptr) {
+    return suspects;
+  }
+  for (const std::string_view item : SplitConfigList(*list)) {
+    const size_t colon = item.find(':');
+    const std::set<int32_t> index = ParsePartitionIndexes(item.substr(0, colon));
+    const std::set<int32_t> count = ParsePartitionIndexes(item.substr(colon + 1));
+    if (colon != std::string_view::npos && !index.empty() && !count.empty() &&
+        *index.begin() < topic.partition_count()) {
+      suspects[*index.begin()] = *count.begin();
+    }
+  }
+  return suspects;
+}
+
+std::optional<v1::MetadataRecord> UpdateSuspects(const MetadataImage& image, const Topic& topic,
+                                                 const std::map<int32_t, int>& suspects) {
+  constexpr size_t kMaxSuspects = kMaxConfigValueBytes / sizeof("9999:6");
+  if (image.features().metadata_level() < kTenantIsolationLevel) {
+    return std::nullopt;
+  }
+  std::vector<std::string> items;
+  for (auto next = suspects.begin(); next != suspects.end() && items.size() < kMaxSuspects;
+       ++next) {
+    items.push_back(fmt::format("{}:{}", next->first, next->second));
+  }
+  v1::MetadataRecord record = RecordOfList(topic, kSuspectPartitions, items);
+  const std::string* stored =
+      image.configs().Find({v1::CONFIG_RESOURCE_TYPE_TOPIC, *topic.name, kSuspectPartitions});
+  const bool is_current =
+      stored == nullptr ? items.empty() : !items.empty() && *stored == record.config().value();
+  return is_current ? std::nullopt : std::optional(std::move(record));
 }
 
 }  // namespace kvorum::shards

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <map>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -13,5 +15,13 @@ namespace kvorum::shards {
 std::vector<v1::MetadataRecord> UpdateParking(const MetadataImage& image, const Topic& topic,
                                               const HeldBackPartitions& held_back,
                                               const std::set<int32_t>& kept);
+
+// Returns the crash counts in the config suspect.partitions, by partition.
+std::map<int32_t, int> StoredSuspects(const MetadataImage& image, const Topic& topic);
+
+// Returns the change of that config to `suspects`, or nullopt if it needs none or the metadata
+// level cannot store it.
+std::optional<v1::MetadataRecord> UpdateSuspects(const MetadataImage& image, const Topic& topic,
+                                                 const std::map<int32_t, int>& suspects);
 
 }  // namespace kvorum::shards

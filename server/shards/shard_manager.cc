@@ -13,6 +13,7 @@
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/restored_image.h"
 #include "server/shards/failure_rules.h"
+#include "server/shards/parking_records.h"
 #include "server/shards/service_monitor.h"
 
 namespace kvorum::shards {
@@ -58,6 +59,9 @@ void ShardManager::Start(TimePoint now) {
   for (const auto& [id, nothing] : image().topics().exclusive) {
     if (image().claims().FindAny(*image().topics().Find(id)->name) != nullptr) {
       memories_[id].loads_known_at = now + kLoadLearningTime;
+    }
+    for (const auto& [index, count] : StoredSuspects(image(), *image().topics().Find(id))) {
+      failures_->suspects().Adopt(now, {id, index}, count);
     }
     for (const int32_t index : ParkedByController(image(), *image().topics().Find(id))) {
       failures_->suspects().AdoptParking(now, {id, index});

@@ -108,6 +108,27 @@ void Suspects::AdoptParking(TimePoint now, const PartitionKey& partition) {
   (records_[partition] = {.score = kCrashesToPark, .last_crash = now}).Park(now);
 }
 
+void Suspects::Adopt(TimePoint now, const PartitionKey& partition, int crash_count) {
+  if (crash_count >= kCrashesToPark) {
+    AdoptParking(now, partition);
+  } else if (crash_count > 0) {
+    records_[partition] = {.score = static_cast<double>(crash_count), .last_crash = now};
+  }
+}
+
+std::map<int32_t, int> Suspects::OfTopic(TimePoint now, const Uuid& topic_id) const {
+  std::map<int32_t, int> counts;
+  for (auto next = records_.lower_bound({topic_id, 0});
+       next != records_.end() && next->first.topic_id == topic_id; ++next) {
+    if (IsSuspect(next->first)) {
+      counts[next->first.index] = now < next->second.parking_end
+                                      ? kCrashesToPark
+                                      : std::min(CrashCount(next->first), kCrashesToPark - 1);
+    }
+  }
+  return counts;
+}
+
 void Suspects::ForgetTopic(const Uuid& topic_id) {
   std::erase_if(records_, [&](const auto& entry) { return entry.first.topic_id == topic_id; });
 }

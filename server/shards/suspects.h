@@ -32,6 +32,8 @@ class Suspects {
   bool NoteService(TimePoint now, const std::map<PartitionKey, TimePoint>& opened, Duration lease);
   // Continues a parking that an earlier leader has begun.
   void AdoptParking(TimePoint now, const PartitionKey& partition);
+  // Continues from an item of an earlier leader's OfTopic.
+  void Adopt(TimePoint now, const PartitionKey& partition, int crash_count);
   void Forget(const PartitionKey& partition) { records_.erase(partition); }
   void ForgetTopic(const Uuid& topic_id);
 
@@ -44,6 +46,8 @@ class Suspects {
     return CrashCount(partition) >= 2 && IsUntried(partition);
   }
   std::vector<PartitionKey> All() const;
+  // Returns the crash counts of the topic's suspects. Only parked ones have the highest count.
+  std::map<int32_t, int> OfTopic(TimePoint now, const Uuid& topic_id) const;
   // Returns how many suspects each of `node_count` nodes may try at once, including this one.
   size_t TrialSize(const PartitionKey& suspect, size_t node_count) const;
   // Returns the end of the partition's parking, which is in the past if it is not parked.

@@ -27,10 +27,12 @@ inline constexpr char kMovesPerHour[] = "levelling.moves.per.hour";
 inline constexpr char kParkedPartitions[] = "parked.partitions";
 inline constexpr char kParkedByController[] = "parked.by.controller";
 inline constexpr char kStandby[] = "standby";
+inline constexpr char kSuspectPartitions[] = "suspect.partitions";
 
 inline bool IsExclusiveTopicKey(std::string_view name) {
   return name == kLevellingDelay || name == kLevellingByLoad || name == kMovesPerHour ||
-         name == kParkedPartitions || name == kParkedByController || name == kStandby;
+         name == kParkedPartitions || name == kParkedByController || name == kStandby ||
+         name == kSuspectPartitions;
 }
 
 inline constexpr size_t kMaxConfigValueBytes = 32'767;  // Kafka's: a signed 16-bit length

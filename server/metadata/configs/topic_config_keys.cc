@@ -298,6 +298,10 @@ constexpr auto kInternalTopicKeys = std::to_array<ConfigKeyInfo>({
                   .default_value = "false",
                   .documentation = "whether a second node keeps each partition of an exclusive "
                                    "topic prepared"},
+    ConfigKeyInfo{.name = kSuspectPartitions,
+                  .type = v1::CONFIG_TYPE_LIST,
+                  .documentation = "the partitions with which nodes have crashed, as "
+                                   "PARTITION:CRASHES; the controller maintains it"},
 });
 
 }  // namespace

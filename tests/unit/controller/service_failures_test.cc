@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "server/metadata/configs/config_keys.h"
+#include "server/shards/parking_records.h"
 #include "tests/unit/controller/services_fixture.h"
 
 namespace kvorum::controller {
@@ -161,6 +162,39 @@ TEST_F(ServiceFailuresTest, TheControllersParkingSurvivesAFailoverAndEndsUnlessA
   EXPECT_EQ(EditParked(v1::CONFIG_OPERATION_APPEND, "0"), 0);
   Settle(std::chrono::seconds(250));
   EXPECT_THAT(Service().parked_by_operator().indexes(), testing::ElementsAre(0));
+}
+
+TEST_F(ServiceFailuresTest, ANewLeaderContinuesTheCrashCountOfASuspect) {
+  const auto stored = [this] {
+    return shards::StoredSuspects(*committed, *committed->topics().Find("shards"));
+  };
+  const auto crash_owner = [this] {
+    for (int second = 0; second < 100; ++second) {
+      Pass(std::chrono::seconds(1));
+      for (const auto& [id, node] : std::map(nodes)) {
+        *Progress(id).mutable_ready() = Sync(id).incoming();
+        if (Owner(0).broker_id() == id && Owner(0).token() > 0) {
+          nodes.erase(id);
+          Arrive();
+          return;
+        }
+      }
+    }
+  };
+  Arrive();
+  int crashes = 0;
+  for (; crashes < 10 && stored()[0] < 4; ++crashes) {
+    crash_owner();
+  }
+  ASSERT_EQ(stored()[0], 4);
+  controller().Deactivate();
+  Activate();
+  for (crashes = 0; crashes < 10 && stored()[0] < 6; ++crashes) {
+    crash_owner();
+  }
+  EXPECT_LE(crashes, 3) << "a leader that starts from 0 needs six";
+  Settle(std::chrono::seconds(400));
+  EXPECT_THAT(stored(), testing::IsEmpty());
 }
 
 TEST_F(ServiceFailuresTest, ANodeThatStopsBecauseItHasFailedCrashesOnce) {
