@@ -6,6 +6,9 @@
 #include "server/base/status_macros.h"
 #include "server/bootstrap/initialize_request.h"
 #include "server/bootstrap/restore.h"
+#include "server/config/listeners.h"
+#include "server/config/safe_defaults.h"
+#include "server/metadata/tenants/tenant_credentials.h"
 #include "server/security/access_policy.h"
 
 namespace kvorum {
@@ -122,6 +125,9 @@ absl::StatusOr<v1::InitializeResponse> ControllerHost::Supply(const v1::Initiali
   if (!verdict.is_stored) {
     if (backup != nullptr) {
       KVORUM_ASSIGN_OR_RETURN(state.image, ImageFor(request.origin(), *backup, verdict.generation));
+      if (IsExposed(config_) && HasCredentials(state.image->tenants())) {
+        return ExposedControllerError("the controller at " + ClientEndpoint(config_).ToString());
+      }
     } else if (request.has_origin()) {
       return InvalidRequest(
           "origin: Initialize cannot restore a backup; send the backup with Restore");

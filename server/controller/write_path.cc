@@ -16,6 +16,7 @@
 #include "server/metadata/kafka/batch_limit.h"
 #include "server/metadata/metadata_level.h"
 #include "server/metadata/request_checks.h"
+#include "server/metadata/tenants/tenant_credentials.h"
 
 namespace kvorum::controller {
 namespace {
@@ -309,6 +310,11 @@ absl::StatusOr<CommandResult<Response>> ActiveController::Decide(Now now, const 
     return MakeError(
         ErrorReason::POLICY_VIOLATION,
         "the request can exceed the 8 MiB that Kafka brokers accept in one batch; split it");
+  }
+  if (AddsFirstCredential(image.tenants(), result.records)) {
+    if (const std::optional<NodeId> exposed = log_.FindExposedNode()) {
+      return ExposedControllerError(fmt::format("controller {}", *exposed));
+    }
   }
   AddReason(request, admission.context.caller.get(), result.records);
   KVORUM_RETURN_IF_ERROR(CheckLevelAllows(result.records, image.features().metadata_level()));

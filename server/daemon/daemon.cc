@@ -20,9 +20,12 @@
 #include "server/base/refusal_causes.h"
 #include "server/base/status_macros.h"
 #include "server/bootstrap/kafka_settings.h"
+#include "server/config/safe_defaults.h"
 #include "server/daemon/etcd_setup.h"
+#include "server/daemon/start_guards.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/record_codec.h"
+#include "server/metadata/tenants/tenant_credentials.h"
 #include "server/node/describe_quorum.h"
 #include "server/observability/node_metrics.h"
 #include "server/offline/format.h"
@@ -48,6 +51,7 @@ NodeConfig MakeNodeConfig(const ServerConfig& config, const MetaProperties& prop
   NodeConfig node;
   node.client_endpoint = client_endpoint;
   node.etcd_url = EtcdUrl(config);
+  node.is_exposed = IsExposed(config);
   if (const std::optional<HostPort> kafka = KafkaEndpoint(config)) {
     node.kafka_endpoint = {kafka->host, kafka->port};
   }
@@ -194,6 +198,11 @@ void Daemon::Observers::OnActiveController(Epoch epoch, bool active) {
 
 void Daemon::Observers::OnReadiness(bool is_ready) { health_.OnReadiness(is_ready); }
 
+void Daemon::Observers::OnCredentialsExposed() {
+  LogError("node", "{}", MessageOf(ExposedControllerError("this controller")));
+  std::_Exit(kExitUsage);  // a graceful shutdown would keep serving the data meanwhile
+}
+
 void Daemon::Observers::OnSnapshotDamaged(const SnapshotId& id, const absl::Status& status) {
   log_.OnSnapshotDamaged(id, status);
 }
@@ -244,6 +253,11 @@ Daemon::StartResult Daemon::Start(const ServerConfig& config, const MetaProperti
   }
   if (absl::Status status = daemon->CheckRole(); !status.ok()) {
     return {nullptr, std::move(status), kExitBadDirectory};
+  }
+  if (absl::Status status =
+          CheckSettingsFitData(config, properties, *daemon->storage_, daemon->recovered_);
+      !status.ok()) {
+    return {nullptr, std::move(status), kExitUsage};
   }
   daemon->StartNode();
   if (absl::Status status = daemon->Listen(); !status.ok()) {

@@ -81,6 +81,7 @@ class Daemon final : public Member {
     void OnLeadership(const raft::LeadershipChange& change) override;
     void OnActiveController(Epoch epoch, bool active) override;
     void OnReadiness(bool is_ready) override;
+    void OnCredentialsExposed() override;
     void OnSnapshotDamaged(const SnapshotId& id, const absl::Status& status) override;
     void OnSnapshotGivenUp(const absl::Status& status) override;
     void OnDiskLevel(const DiskSpaceMonitor& room) override;

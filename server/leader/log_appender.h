@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,8 @@ class LogAppender {
   virtual Offset log_end_offset() const = 0;
   // Returns the levels that each voter reports. If the result is empty, voters are not checked.
   virtual std::vector<VoterLevels> voter_levels() const { return {}; }
+  // Returns a voter or an observer whose data untrusted callers can read, if there is one.
+  virtual std::optional<NodeId> FindExposedNode() const { return std::nullopt; }
   // Returns the epochs of the retained log. If the result is empty, no ancestry is recorded.
   virtual EpochSpans epoch_spans() const { return {}; }
   // Returns OK if the log contains a position with that generation, epoch and offset.

@@ -1,10 +1,12 @@
 // The part of ClientRequests that changes the voters.
 #include <fmt/format.h>
 
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "server/base/errors.h"
+#include "server/metadata/tenants/tenant_credentials.h"
 #include "server/node/client_requests.h"
 
 namespace kvorum {
@@ -34,6 +36,11 @@ void ClientRequests::ChangeQuorum(Now now, const QuorumCommand& command,
   if (const auto* add = std::get_if<v1::AddVoterRequest>(&command)) {
     const NodeId node(add->voter().node_id());
     absl::Status status = CheckKafkaVoter(node);
+    const std::optional<Uuid> directory = Uuid::Parse(add->voter().directory_id());
+    if (directory.has_value() && ports_.peers.exposed().contains({node, *directory}) &&
+        HasCredentials(ports_.controller.latest()->tenants())) {
+      status = ExposedControllerError(fmt::format("controller {}", node));
+    }
     if (status.ok() && ports_.core.voters().Find(node) == nullptr) {
       status = ports_.promotions.CheckMayAdd(now.now, node, ports_.core, ports_.peers,
                                              ports_.applier.image()->kafka());

@@ -57,6 +57,7 @@ void EffectExecutor::Run(Now now, raft::Effects effects) {
   for (raft::SendRequest& send : effects.sends) {
     Introduce(HeaderOf(send.request));
     HeaderOf(send.request).may_be_unused = may_be_unused_;
+    HeaderOf(send.request).is_exposed = is_exposed_;
     if (auto* fetch = std::get_if<raft::FetchRequest>(&send.request)) {
       fetch->kafka_profile = profile_;
       fetch->asks_to_vote = asks_to_vote_;

@@ -62,6 +62,7 @@ class EffectExecutor {
   void SetHasRoom(bool has_room) { has_room_ = has_room; }
   void SetIsLoading(bool is_loading) { is_loading_ = is_loading; }
   void SetMayBeUnused(bool may_be_unused) { may_be_unused_ = may_be_unused; }
+  void SetExposed(bool is_exposed) { is_exposed_ = is_exposed; }
   void SetProfile(const std::optional<KafkaProfile>& profile, bool asks_to_vote) {
     profile_ = profile;
     asks_to_vote_ = asks_to_vote;
@@ -109,6 +110,7 @@ class EffectExecutor {
   std::optional<KafkaProfile> profile_;
   bool asks_to_vote_ = false;
   bool may_be_unused_ = false;
+  bool is_exposed_ = false;
   bool has_room_ = true;
   bool is_loading_ = false;
   bool failed_ = false;

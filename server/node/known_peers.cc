@@ -77,6 +77,17 @@ void KnownPeers::NoteLoading(const ReplicaKey& replica, bool is_loading) {
   loading_.insert(replica);
 }
 
+void KnownPeers::NoteExposed(const ReplicaKey& replica, bool is_exposed) {
+  if (!is_exposed) {
+    exposed_.erase(replica);
+    return;
+  }
+  if (exposed_.size() >= kMaxKnownDisks) {
+    exposed_.clear();  // running replicas return with their next fetch
+  }
+  exposed_.insert(replica);
+}
+
 const PeerEndpoints& KnownPeers::EndpointsOf(NodeId node, Epoch since) const {
   const auto it = endpoints_.find(node);
   const bool is_known =

@@ -64,6 +64,9 @@ class KnownPeers {
   // Records whether `replica` is still loading its metadata.
   void NoteLoading(const ReplicaKey& replica, bool is_loading);
   bool IsLoading(const ReplicaKey& replica) const { return loading_.contains(replica); }
+  // Records whether untrusted callers can read the data of `replica`.
+  void NoteExposed(const ReplicaKey& replica, bool is_exposed);
+  const std::set<ReplicaKey>& exposed() const { return exposed_; }
   // Replaces the results of the previous round of address checks.
   void SetAddressFailures(AddressFailures failures) { address_failures_ = std::move(failures); }
   const AddressFailures& address_failures() const { return address_failures_; }
@@ -87,6 +90,7 @@ class KnownPeers {
   std::map<ReplicaKey, NotedDisk> disks_;
   std::map<ReplicaKey, KafkaProfile> profiles_;
   std::set<ReplicaKey> loading_;
+  std::set<ReplicaKey> exposed_;
   AddressFailures address_failures_;
 };
 

@@ -9,6 +9,7 @@
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/controller/balance_driver.h"
+#include "server/metadata/tenants/tenant_credentials.h"
 #include "server/node/control_codec.h"
 
 namespace kvorum {
@@ -40,6 +41,18 @@ class Node::Appender : public controller::LogAppender {
   Offset log_end_offset() const override { return core_.log_end_offset(); }
   std::vector<VoterLevels> voter_levels() const override {
     return node_.peers_.LevelsOf(node_.promotions_.WithSuccessor(core_.voters()));
+  }
+  std::optional<NodeId> FindExposedNode() const override {
+    if (node_.config_.is_exposed) {
+      return node_.config_.raft.self.node_id;
+    }
+    const raft::RaftDescription quorum = core_.Describe();
+    for (const raft::ReplicaDescription& replica : quorum.replicas) {
+      if (node_.peers_.exposed().contains(replica.key)) {
+        return replica.key.node_id;
+      }
+    }
+    return std::nullopt;
   }
   EpochSpans epoch_spans() const override {
     EpochSpans spans;
@@ -205,6 +218,7 @@ Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Rand
   peers_.NoteProfile(config_.raft.self, promotions_.profile(), core_.voters());
   executor_.SetProfile(promotions_.profile(), promotions_.asks_to_vote());
   SetMayBeUnused(promotions_.profile().has_value());
+  executor_.SetExposed(config_.is_exposed);
   if (!core_.snapshots().empty()) {
     snapshots_.Load(core_.snapshots().back());
   }
@@ -293,6 +307,11 @@ void Node::Apply(Now now, const std::vector<RecordBatch>& batches) {
 }
 
 void Node::OnApplied(Now now) {
+  // An older state does not count, because its credentials may have been revoked since.
+  if (config_.is_exposed && catch_up_end_.has_value() && applier_.applied_end() >= *catch_up_end_ &&
+      HasCredentials(applier_.image()->tenants())) {
+    ports_.observer.OnCredentialsExposed();
+  }
   serving_state_.OnApplied();
   controller_.OnCommitted(now, applier_.image());
   reads_.OnApplied(now);

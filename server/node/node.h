@@ -51,6 +51,7 @@ struct NodeConfig {
   std::string client_endpoint;  // this node's client listener, host:port, for leader hints
   std::optional<raft::PeerAddress> kafka_endpoint;  // the advertised Kafka listener, if it has one
   std::string etcd_url = {};                        // the advertised etcd listener, if it has one
+  bool is_exposed = false;  // untrusted callers can read this node's data (metadata rule N8)
   PromotionConfig promotion;
   controller::ControllerConfig controller;
   SnapshotConfig snapshots;

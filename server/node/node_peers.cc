@@ -30,6 +30,7 @@ void Node::HandleRaftRequest(Now now, raft::RaftRequest request,
         disk_space_.NoteVoter(header.sender, fetch->disk != raft::DiskState::kNoRoom);
       }
       peers_.NoteLoading(header.sender, fetch->is_loading);
+      peers_.NoteExposed(header.sender, header.is_exposed);
       peers_.NoteProfile(header.sender, fetch->kafka_profile, core_.voters());
       MaybePromote(now, *fetch);
       if (!controller_.raise_obstacle().ok()) {

@@ -99,6 +99,8 @@ class NodeObserver {
   // This node began or ceased to be of use to clients: it has caught up once, and leads or hears
   // its leader.
   virtual void OnReadiness(bool is_ready) = 0;
+  // This node is exposed and has applied a tenant's credential, so its process must end.
+  virtual void OnCredentialsExposed() {}
   // A frozen snapshot can't be read any more. The node goes on, and puts a new one in its place.
   virtual void OnSnapshotDamaged(const SnapshotId&, const absl::Status&) {}
   // A snapshot that was made or received here could not be written: another is tried later.

@@ -33,6 +33,18 @@ absl::StatusOr<std::string> ReadChunk(Storage& storage, const SnapshotId& id, in
   return result.get_future().get();
 }
 
+absl::Status VisitBatches(Storage& storage, Offset from, Offset end,
+                          const OfflineReplica::BatchVisitor& visit) {
+  for (Offset next = from; next < end;) {
+    KVORUM_ASSIGN_OR_RETURN(const std::vector<RecordBatch> batches, ReadFrom(storage, next, end));
+    for (const RecordBatch& batch : batches) {
+      KVORUM_RETURN_IF_ERROR(visit(batch));
+      next = batch.end_offset();
+    }
+  }
+  return absl::OkStatus();
+}
+
 v1::VotersRecord ToRecord(const raft::VoterSet& voters) {
   v1::ControlBatch batch;
   std::ignore = batch.ParseFromString(*EncodeVoterSet(voters));
@@ -123,15 +135,23 @@ v1::DirectoryState OfflineReplica::Describe() const {
 }
 
 absl::Status OfflineReplica::ForEachBatch(const BatchVisitor& visit) const {
-  const Offset end = EndOf(state_).end_offset;
-  for (Offset next = state_.log_start_offset; next < end;) {
-    KVORUM_ASSIGN_OR_RETURN(const std::vector<RecordBatch> batches, ReadFrom(*storage_, next, end));
-    for (const RecordBatch& batch : batches) {
-      KVORUM_RETURN_IF_ERROR(visit(batch));
-      next = batch.end_offset();
+  return VisitBatches(*storage_, state_.log_start_offset, EndOf(state_).end_offset, visit);
+}
+
+absl::Status ForEachStoredPayload(Storage& storage, const RecoveredState& state,
+                                  const std::function<absl::Status(std::string_view)>& visit) {
+  Offset from = state.log_start_offset;
+  if (!state.snapshots.empty()) {
+    const SnapshotManifest& snapshot = state.snapshots.back();
+    for (int64_t index = 0; index < snapshot.chunk_count; ++index) {
+      KVORUM_ASSIGN_OR_RETURN(const std::string chunk, ReadChunk(storage, snapshot.id, index));
+      KVORUM_RETURN_IF_ERROR(visit(chunk));
     }
+    from = snapshot.id.offset;
   }
-  return absl::OkStatus();
+  return VisitBatches(storage, from, EndOf(state).end_offset, [&](const RecordBatch& batch) {
+    return batch.is_control ? absl::OkStatus() : visit(*batch.payload);
+  });
 }
 
 absl::Status OfflineReplica::ForEachChunk(const SnapshotManifest& snapshot,

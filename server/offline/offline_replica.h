@@ -54,6 +54,11 @@ std::optional<raft::VoterSet> VotersInLog(const RecoveredState& state);
 // The voter set of a directory whose storage was recovered as `state`.
 raft::VoterSet VotersOf(const MetaProperties& properties, const RecoveredState& state);
 
+// Visits the chunks of the newest snapshot, and then the data batches after it, including
+// uncommitted ones. Blocks until the storage has read them.
+absl::Status ForEachStoredPayload(Storage& storage, const RecoveredState& state,
+                                  const std::function<absl::Status(std::string_view)>& visit);
+
 v1::SnapshotState DescribeSnapshot(const SnapshotManifest& snapshot);
 std::string HexText(uint64_t value);  // 16 digits
 

@@ -60,6 +60,7 @@ struct RequestHeader {
   std::optional<PeerAddress> kafka_endpoint{};  // as client_endpoint; nullopt: no Kafka listener
   std::optional<OffsetAndEpoch> committed{};    // only of a voter (raft rule D6)
   bool may_be_unused = false;                   // filled in by Node (raft rule D7)
+  bool is_exposed = false;                      // filled in and read by Node
 };
 
 // The answering node's view after it handled the request.

@@ -117,6 +117,15 @@ func TestLeasesSurviveARestart(t *testing.T) {
 	requireEqual(t, "the tenant", contents(t, client), "revision 4")
 }
 
+func TestWatchFarAheadIsCancelled(t *testing.T) {
+	t.Parallel()
+	c, ctx := cluster.Start(t, cluster.Options{Size: 1}), bounded(t)
+	client := c.Client(clientv3.Config{})
+	revision := ok(client.Put(ctx, "key", "value"))(t).Header.Revision
+	cancelled := <-client.Watch(ctx, "key", clientv3.WithRev(revision+1e9+1))
+	requireError(t, cancelled.Err(), rpctypes.ErrCompacted)
+}
+
 func TestRestoreJumpsPastLostRevisions(t *testing.T) {
 	t.Parallel()
 	c, ctx := cluster.Start(t, cluster.Options{}), bounded(t)

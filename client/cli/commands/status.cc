@@ -100,13 +100,6 @@ v1::ListTenantsResponse TenantsOfLeader(const CommandContext& context, const Quo
   return {};
 }
 
-bool IsAuthorizationOn(const QuorumReport& report) {
-  return std::all_of(report.controllers().begin(), report.controllers().end(),
-                     [](const ControllerReply& word) {
-                       return !word.answer || word.answer->security().authorization() == "on";
-                     });
-}
-
 void PrintTable(const CommandContext& context, const QuorumReport& report) {
   Table table({"NODE", "ENDPOINT", "ROLE", ">EPOCH", ">LEADER", ">HIGH-WATERMARK", ">APPLIED",
                ">LOG-END", "SECURITY", "PROBLEM"});
@@ -135,7 +128,7 @@ void PrintTable(const CommandContext& context, const QuorumReport& report) {
         report.hidden_count());
   }
   PrintWarnings(context, report);
-  PrintTenantStatus(context.out, TenantsOfLeader(context, report), IsAuthorizationOn(report));
+  PrintTenantStatus(context.out, TenantsOfLeader(context, report));
 }
 
 void PrintReportJson(const CommandContext& context, const QuorumReport& report) {

@@ -100,28 +100,19 @@ void PrintTenantDetails(std::ostream& out, const v1::TenantInfo& tenant) {
   table.Print(out);
 }
 
-void PrintTenantStatus(std::ostream& out, const v1::ListTenantsResponse& list,
-                       bool has_authorization) {
+void PrintTenantStatus(std::ostream& out, const v1::ListTenantsResponse& list) {
   if (list.tenants().empty()) {
     return;
   }
   out << "\n";
   PrintTenantTable(out, list);
-  bool has_password = false;
   for (const v1::TenantInfo& tenant : list.tenants()) {
-    for (const v1::TenantInfo::Binding& binding : tenant.bindings()) {
-      has_password = has_password || binding.has_password();
-    }
     if (TenantUsePercent(tenant) >= kNearlyFullTenantPercent) {
       out << Format(
           "WARNING: tenant {0} is {1}% full. Delete keys, or run `kvorumctl tenant alter {0} "
           "--max-bytes SIZE`\n",
           tenant.name(), TenantUsePercent(tenant));
     }
-  }
-  if (has_password && !has_authorization) {
-    out << "WARNING: a tenant has a password, but authorization is not on, so any client of the "
-           "native port can back up and rebind every tenant. Set authorization = \"on\"\n";
   }
 }
 

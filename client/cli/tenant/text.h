@@ -22,7 +22,6 @@ void PrintTenantTable(std::ostream& out, const v1::ListTenantsResponse& list);
 void PrintTenantDetails(std::ostream& out, const v1::TenantInfo& tenant);
 
 // Prints the part of `kvorumctl status` about tenants, which is empty if there are none.
-void PrintTenantStatus(std::ostream& out, const v1::ListTenantsResponse& list,
-                       bool has_authorization);
+void PrintTenantStatus(std::ostream& out, const v1::ListTenantsResponse& list);
 
 }  // namespace kvorum::client::cli

@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "server/base/mutants.h"
+#include "server/metadata/tenants/tenant_credentials.h"
 
 namespace kvorum::controller {
 
@@ -36,7 +37,7 @@ void TenantUpkeep::HandleTimer(Now now) {
       visits_.Set(*id, now.now + std::chrono::milliseconds(1));
       return;
     }
-    if (!ages.young.empty()) {
+    if (!ages.young.empty() || IsHeldUntilResume(*plan_.latest(), *tenant->settings, generation_)) {
       visits_.Set(*id, now.now + kVisitInterval);
     }
   }
@@ -48,6 +49,9 @@ std::optional<v1::MetadataRecord> TenantUpkeep::Visit(Now now, const Tenant& ten
   if (tenant.settings->state() != v1::TENANT_STATE_SERVING) {
     ages = {};
     return Empty(tenant);
+  }
+  if (IsHeldUntilResume(*plan_.latest(), *tenant.settings, generation_)) {
+    return std::nullopt;
   }
   v1::MetadataRecord record;
   if (tenant.settings->generation() != generation_) {

@@ -60,6 +60,8 @@ class WatchCall final : public FrontCall {
 
  private:
   static constexpr Duration kProgressInterval = std::chrono::seconds(5);
+  // A watch that starts further ahead comes from a history that a restore has discarded.
+  static constexpr tenants::Revision kMaxLead = 1'000'000'000;
   static constexpr int64_t kNoWatch = -1;
   static constexpr size_t kBytesPerWatch = 256;
   static constexpr size_t kFragmentSlackBytes = size_t{512} << 10;
@@ -159,10 +161,10 @@ class WatchCall final : public FrontCall {
   void Begin(Watch& watch) {
     const tenants::Revision revision = keyspace().revision();
     watch.cursor = watch.start == 0 ? revision + 1 : watch.start;
-    if (watch.cursor > revision) {
-      context().watches.Add(grant().tenant, revision, watch);
-    } else if (watch.cursor < keyspace().compacted()) {
+    if (watch.cursor - revision > kMaxLead || watch.cursor < keyspace().compacted()) {
       ReportCompaction(watch);
+    } else if (watch.cursor > revision) {
+      context().watches.Add(grant().tenant, revision, watch);
     } else {
       Enqueue(watch);
     }
@@ -205,7 +207,8 @@ class WatchCall final : public FrontCall {
     etcdserverpb::WatchResponse response = ResponseFor(watch.id);
     response.mutable_header()->clear_revision();
     response.set_canceled(true);
-    response.set_compact_revision(keyspace().compacted());
+    // Clients recognize a compaction only by a positive revision.
+    response.set_compact_revision(std::max<tenants::Revision>(keyspace().compacted(), 1));
     Answer(response);
   }
 

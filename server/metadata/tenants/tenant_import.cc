@@ -8,6 +8,7 @@
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/tenants/tenant_credentials.h"
 #include "server/metadata/tenants/tenant_writes.h"
 #include "server/metadata/tenants/tenants_commands.h"
 
@@ -135,7 +136,6 @@ absl::StatusOr<v1::TenantRecord> FinishTenantImport(const CommandContext& contex
   v1::TenantRecord record = tenant.ToRecord();
   // A base that each import raised would make a later restore of an older backup go backwards.
   bool sets_base =
-      record.base_revision() == 0 ||
       record.base_revision() + tenants::JumpDistance(context.wall_ms) <= record.import_revision();
   KVORUM_MUTANT(ImportKeepsBase, sets_base = false);
   KVORUM_MUTANT(ImportRaisesBase, sets_base = true);
@@ -143,7 +143,9 @@ absl::StatusOr<v1::TenantRecord> FinishTenantImport(const CommandContext& contex
     record.set_base_revision(record.import_revision());
   }
   record.set_revision(std::max(record.revision(), record.import_revision()));
-  tenants::Jump(record, context.generation, context.wall_ms);
+  // A held tenant keeps its old generation, so that an import does not let it serve.
+  const bool is_held = IsHeldUntilResume(context.image, record, context.generation);
+  tenants::Jump(record, is_held ? record.generation() : context.generation, context.wall_ms);
   record.set_trimmed(record.revision());
   record.set_state(v1::TENANT_STATE_SERVING);
   record.clear_import_id();

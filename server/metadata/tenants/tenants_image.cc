@@ -8,6 +8,7 @@
 #include "server/base/crc32c.h"
 #include "server/metadata/entity_hash.h"
 #include "server/metadata/tenants/tenant.h"
+#include "server/metadata/tenants/tenant_credentials.h"
 #include "server/metadata/thing_change.h"
 
 namespace kvorum {
@@ -59,6 +60,9 @@ void TenantsImage::Index(const v1::TenantRecord& settings, bool is_added) {
     const bool is_changed = is_added ? map.Insert(key, settings.id()) : map.Erase(key);
     KVORUM_CHECK(is_changed, "two tenants have the name or principal {:?}", std::string_view(key));
   };
+  if (HasCredential(settings)) {
+    credential_count = is_added ? credential_count + 1 : credential_count - 1;
+  }
   index(by_name, settings.name());
   for (const v1::TenantBinding& binding : settings.bindings()) {
     index(by_principal, binding.principal());

@@ -41,6 +41,7 @@ struct TenantsImage {
   PersistentMap<std::string, TenantId> by_name;
   PersistentMap<std::string, TenantId> by_principal;
   PersistentMap<int32_t, std::string> member_urls;  // by node id
+  size_t credential_count = 0;  // of the tenants for which HasCredential is true
   size_t lease_count = 0;
   size_t password_count = 0;
   uint64_t settings_hash = 0;   // changes with any tenant's settings or bindings

@@ -159,6 +159,7 @@ absl::StatusOr<raft::RequestHeader> DecodeHeader(const v1::RaftRequestHeader& wi
   header.start = wire.start();
   header.is_cloned = wire.cloned();
   header.may_be_unused = wire.may_be_unused();
+  header.is_exposed = wire.exposed();
   KVORUM_RETURN_IF_ERROR(DecodeLevels(wire, header));
   KVORUM_RETURN_IF_ERROR(DecodeKafkaEndpoint(wire, header));
   if (wire.has_committed()) {
@@ -183,6 +184,7 @@ void EncodeHeader(const raft::RequestHeader& header, v1::RaftRequestHeader& wire
   wire.set_start(header.start);
   wire.set_cloned(header.is_cloned);
   wire.set_may_be_unused(header.may_be_unused);
+  wire.set_exposed(header.is_exposed);
   wire.set_min_metadata_level(header.min_metadata_level);
   wire.set_max_metadata_level(header.max_metadata_level);
   EncodeKafkaEndpoint(header, wire);

@@ -147,6 +147,7 @@ func (c *Cluster) Restore(backup string) {
 	c.launchFrom(backup)
 	if !c.Etcd {
 		c.initialize("--from-backup", backup)
+		c.Ctl("cluster", "resume")
 	}
 	c.AwaitHealthy()
 }

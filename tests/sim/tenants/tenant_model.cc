@@ -123,7 +123,7 @@ void TenantModel::TakeJump(const GhostBatch& batch, const v1::TenantRecord& reco
   if (ends_import) {
     const int64_t of_file = state.settings->import_revision();
     const int64_t distance = (batch.batch.append_time_ms - kStartOf2025Ms) * 100;
-    state.base = state.base == 0 || state.base + distance <= of_file ? of_file : state.base;
+    state.base = state.base + distance <= of_file ? of_file : state.base;
     highest = std::max(highest, of_file);
   }
   world_.log.Hit(ends_import ? Mark::kTenantImported : Mark::kTenantJumped);

@@ -180,6 +180,9 @@ class WatchStream final : public SimEtcdCall {
   // A watch that was current may be cancelled only if it has lost an event, or if its member could
   // not tell.
   void CheckCompaction(const Watch& watch, int64_t compacted) const {
+    if (watch.next > compacted + 1'000'000'000) {
+      return;  // it resumes a history that a restore has discarded
+    }
     const bool was_current = watch.current_at_gaps >= 0;
     const bool has_gap = was_current && watch.current_at_gaps != gaps();
     const bool has_lost_event = EventsUpTo(watch, view().trimmed() - 1).events_size() > 0;

@@ -119,10 +119,10 @@ TEST_F(TenantCommandsTest, AnImportKeepsTheFieldsAndJumps) {
   EXPECT_EQ(world_.image().StateHash(), hash);
   EXPECT_THAT(FinishAt(kEarly2025Ms, 2), HasReason(ErrorReason::INVALID_REQUEST));
   ASSERT_TRUE(FinishAt(kEarly2025Ms, 1).ok());
-  EXPECT_EQ(keyspace().revision(), 900 + 100'000);
+  EXPECT_EQ(keyspace().revision(), 100'000);
   EXPECT_EQ(keyspace().trimmed(), keyspace().revision());
   ASSERT_EQ(Put("a", "v"), v1::TENANT_ERROR_NONE);
-  EXPECT_EQ(keyspace().keys().front().value.fields(), (KeyVersion::Fields{2, 100'901, 3, 0, 0}));
+  EXPECT_EQ(keyspace().keys().front().value.fields(), (KeyVersion::Fields{2, 100'001, 3, 0, 0}));
   EXPECT_THAT(Begin(900), HasReason(ErrorReason::INVALID_REQUEST));  // it is not empty
 }
 
@@ -136,6 +136,12 @@ TEST_F(TenantCommandsTest, ALaterImportKeepsTheBaseIfTheJumpExceedsItsFile) {
   ASSERT_TRUE(Begin(5).ok());
   ASSERT_TRUE(FinishAt(kEarly2025Ms, 0).ok());
   EXPECT_EQ(keyspace().revision(), 1'001'000'200'000);
+}
+
+TEST_F(TenantCommandsTest, AFirstImportKeepsTheBaseIfTheJumpExceedsItsFile) {
+  ASSERT_TRUE(Begin(99'999).ok());
+  ASSERT_TRUE(FinishAt(kEarly2025Ms, 0).ok());
+  EXPECT_EQ(tenant().settings->base_revision(), 0) << "an earlier backup restores above this";
 }
 
 TEST_F(TenantCommandsTest, ASecondImportEndsTheFirst) {
