@@ -127,6 +127,8 @@ run_upgrades() {
     upgrade_under_old_clients 6ca4fa0 level-10 build/release/bin
     upgrade_under_old_clients f7fd6d8 level-11 build/release/bin
     tests/kafka/life_cycle_run.py build/release/bin --old build/level-11/build/release/bin
+    build_earlier_release f7fd6d8 level-11 "${unoptimized[@]}"
+    OLD_BIN_DIR=build/level-11/build/release/bin tests/integration/safe_defaults_test.py build/release/bin UpgradeTest
 }
 
 run_new_seeds() {

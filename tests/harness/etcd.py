@@ -8,10 +8,11 @@ from typing import Any
 from .controllers import CALL_TIMEOUT_S
 
 
-def call_etcd(address: str, path: str, **fields: object) -> Any:
+def call_etcd(address: str, path: str, token: str = "", /, **fields: object) -> Any:
     """Returns the response, which has `message` if it is an error. Fields of the type bytes are encoded."""
     body = json.dumps(fields, default=lambda raw: base64.b64encode(raw).decode()).encode()
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    opener.addheaders = [("Authorization", token)] if token else []
     try:
         with opener.open(f"http://{address}/v3/{path}", body, CALL_TIMEOUT_S) as response:
             return json.load(response)
