@@ -8,6 +8,8 @@ namespace kvorum::shards {
 namespace {
 
 constexpr int kCrashesToPark = 6;
+// From this score on, the next leader learns of a partition even between two of its crashes.
+constexpr int kCrashesToRemember = 3;
 // A partition is parked only if its score is this far above those of the others on its node.
 constexpr double kLeadToPark = 2;
 
@@ -98,6 +100,7 @@ bool Suspects::NoteService(TimePoint now, const std::map<PartitionKey, TimePoint
       found->second.has_passed = true;
     }
     if (served >= std::max(kLongestDelayOfCrash, lease)) {
+      has_cleared |= CrashCount(next->first) >= kCrashesToRemember;
       records_.erase(found);
     }
   }
@@ -120,7 +123,7 @@ std::map<int32_t, int> Suspects::OfTopic(TimePoint now, const Uuid& topic_id) co
   std::map<int32_t, int> counts;
   for (auto next = records_.lower_bound({topic_id, 0});
        next != records_.end() && next->first.topic_id == topic_id; ++next) {
-    if (IsSuspect(next->first)) {
+    if (IsSuspect(next->first) || CrashCount(next->first) >= kCrashesToRemember) {
       counts[next->first.index] = now < next->second.parking_end
                                       ? kCrashesToPark
                                       : std::min(CrashCount(next->first), kCrashesToPark - 1);

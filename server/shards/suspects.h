@@ -28,7 +28,7 @@ class Suspects {
   // Takes back a result of NoteCrash.
   void Withdraw(const std::vector<PartitionKey>& blamed);
   // Notes that a node with this lease still serves its partitions, which it has opened at the given
-  // times. Returns true if that has cleared a suspect.
+  // times. Returns true if that has cleared a suspect, or changed the result of OfTopic.
   bool NoteService(TimePoint now, const std::map<PartitionKey, TimePoint>& opened, Duration lease);
   // Continues a parking that an earlier leader has begun.
   void AdoptParking(TimePoint now, const PartitionKey& partition);
@@ -46,7 +46,8 @@ class Suspects {
     return CrashCount(partition) >= 2 && IsUntried(partition);
   }
   std::vector<PartitionKey> All() const;
-  // Returns the crash counts of the topic's suspects. Only parked ones have the highest count.
+  // Returns the crash counts of the topic's suspects, and of its partitions that have crashed
+  // often. Only parked ones have the highest count.
   std::map<int32_t, int> OfTopic(TimePoint now, const Uuid& topic_id) const;
   // Returns how many suspects each of `node_count` nodes may try at once, including this one.
   size_t TrialSize(const PartitionKey& suspect, size_t node_count) const;
