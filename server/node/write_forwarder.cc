@@ -48,7 +48,8 @@ void WriteForwarder::Submit(Now now, std::vector<ForwardedWrite> writes) {
 void WriteForwarder::Execute(Now now, const v1::ForwardWritesRequest& request, Done done) {
   bool is_its_epoch = Epoch(request.epoch()) == ports_.core.epoch();
   KVORUM_MUTANT(ForwardedToAnyEpoch, is_its_epoch = true);
-  if (!ports_.serving_state.CheckLeads("").ok() || !is_its_epoch) {
+  // The sender repeats a refused batch, so no client can make the disk's queue grow without bound.
+  if (!ports_.serving_state.CheckLeads("").ok() || !is_its_epoch || !ports_.accepts_commands()) {
     done(MakeError(ErrorReason::NOT_CONTROLLER, "this controller cannot execute that batch now"));
     return;
   }

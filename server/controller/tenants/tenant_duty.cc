@@ -6,6 +6,7 @@
 #include "server/base/mutants.h"
 #include "server/metadata/tenants/tenant_outcome.h"
 #include "server/metadata/tenants/tenant_writes.h"
+#include "server/metadata/tenants/work.h"
 
 namespace kvorum::controller {
 
@@ -28,7 +29,7 @@ void TenantDuty::Start(TimePoint now) {
 void TenantDuty::Stop() {
   leases_.Clear();
   upkeep_.Clear();
-  last_batches_.clear();
+  senders_.clear();
 }
 
 void TenantDuty::HandleWrites(Now now, const v1::ForwardWritesRequest& request,
@@ -36,12 +37,12 @@ void TenantDuty::HandleWrites(Now now, const v1::ForwardWritesRequest& request,
   const DeferredReplies::Arrival arrival =
       replies_.Arrive(now.now + config_.default_command_timeout);
   v1::ForwardWritesResponse response;
-  int64_t& last = last_batches_[request.process()];
-  bool is_new = request.batch() > last;
+  Sender& sender = senders_[request.process()];
+  bool is_new = request.batch() > sender.last_batch;
   KVORUM_MUTANT(ForwardedBatchTwice, is_new = true);
   if (is_new) {
-    last = request.batch();
-    ExecuteBatch(now, request, response);
+    sender.last_batch = request.batch();
+    ExecuteBatch(now, request, sender, response);
   }
   response.set_end_offset(plan_.latest()->provenance().end_offset.value());
   KVORUM_MUTANT(TenantReplyAtOnce, return done(std::move(response)));
@@ -51,37 +52,54 @@ void TenantDuty::HandleWrites(Now now, const v1::ForwardWritesRequest& request,
   replies_.Send<v1::ForwardWritesResponse>(std::move(response), arrival, std::move(done));
 }
 
-void TenantDuty::ExecuteBatch(Now now, const v1::ForwardWritesRequest& request,
+void TenantDuty::ExecuteBatch(Now now, const v1::ForwardWritesRequest& request, Sender& sender,
                               v1::ForwardWritesResponse& response) {
   const bool may_grow = plan_.log().CheckGrowth().ok();
-  // The member sends the writes again that get no outcome.
-  int64_t work = 0;
-  for (int i = 0; i < request.writes_size() && work < tenants::kMaxChangesPerRevision; ++i) {
-    const v1::TenantWrite& write = request.writes(i);
-    tenants::WriteDecision decision =
-        tenants::DecideWrite(*plan_.latest(), generation_, may_grow, write);
-    work += decision.work;
-    decision.outcome.set_process(request.process());
-    decision.outcome.set_batch(request.batch());
-    decision.outcome.set_index(i);
-    if (!decision.has_record()) {
-      v1::TenantWriteResult& result = *response.add_results();
-      result.set_error(decision.error);
-      *result.mutable_outcome() = std::move(decision.outcome);
-      continue;
-    }
-    if (write.has_grant()) {
-      leases_.Extend(now.now, write.tenant_id(), write.grant().lease_id(),
-                     decision.record.tenant_lease().ttl_seconds());
-    } else if (write.has_revoke_lease()) {
-      leases_.Forget(write.tenant_id(), write.revoke_lease());
-    }
-    std::vector<v1::MetadataRecord> records(2);
-    records[0] = std::move(decision.record);
-    records[1] = MakeTenantOutcomeRecord(std::move(decision.outcome));
-    plan_.AppendBatch(now, std::move(records));
-    upkeep_.Note(now.now + TenantUpkeep::kVisitInterval, write.tenant_id());
+  std::map<TenantId, std::vector<int>> by_tenant;
+  for (int i = 0; i < request.writes_size(); ++i) {
+    by_tenant[request.writes(i).tenant_id()].push_back(i);
   }
+  // Besides its changes, a slice of small writes has their records and their outcomes.
+  const int64_t of_tenant = int64_t{config_.tenant_slice} * tenants::kWorkOfChange * 3 / 2;
+  int64_t total = 2 * of_tenant;
+  auto at = by_tenant.upper_bound(sender.last_tenant);
+  for (size_t left = by_tenant.size(); left > 0 && total > 0; --left, ++at) {
+    at = at == by_tenant.end() ? by_tenant.begin() : at;
+    sender.last_tenant = at->first;
+    const int64_t end = std::max<int64_t>(total - of_tenant, 0);
+    for (auto index = at->second.begin(); index != at->second.end() && total > end; ++index) {
+      total -= ExecuteWrite(now, request, *index, may_grow, response);
+    }
+  }
+}
+
+int64_t TenantDuty::ExecuteWrite(Now now, const v1::ForwardWritesRequest& request, int index,
+                                 bool may_grow, v1::ForwardWritesResponse& response) {
+  constexpr int64_t kWorkOfWrite = 4;
+  const v1::TenantWrite& write = request.writes(index);
+  tenants::WriteDecision decision =
+      tenants::DecideWrite(*plan_.latest(), generation_, may_grow, write);
+  decision.outcome.set_process(request.process());
+  decision.outcome.set_batch(request.batch());
+  decision.outcome.set_index(index);
+  if (!decision.has_record()) {
+    v1::TenantWriteResult& result = *response.add_results();
+    result.set_error(decision.error);
+    *result.mutable_outcome() = std::move(decision.outcome);
+    return kWorkOfWrite + decision.work;
+  }
+  if (write.has_grant()) {
+    leases_.Extend(now.now, write.tenant_id(), write.grant().lease_id(),
+                   decision.record.tenant_lease().ttl_seconds());
+  } else if (write.has_revoke_lease()) {
+    leases_.Forget(write.tenant_id(), write.revoke_lease());
+  }
+  std::vector<v1::MetadataRecord> records(2);
+  records[0] = std::move(decision.record);
+  records[1] = MakeTenantOutcomeRecord(std::move(decision.outcome));
+  plan_.AppendBatch(now, std::move(records));
+  upkeep_.Note(now.now + TenantUpkeep::kVisitInterval, write.tenant_id());
+  return kWorkOfWrite + decision.work;
 }
 
 void TenantDuty::HandleLeases(Now now, const v1::ReadBarrierRequest& request,

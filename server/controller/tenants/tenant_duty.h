@@ -26,7 +26,9 @@ class TenantDuty final : public LeaderDuty {
   TenantDuty(const ControllerConfig& config, uint64_t generation, Plan& plan,
              DeferredReplies& replies);
 
-  // Executes the batch in one step, unless its sender's process has had a later or equal one.
+  // Executes the batch in one step, unless its sender's process has had a later or equal one. Each
+  // tenant has a budget of work in it, and the batch has a total. The writes beyond those get no
+  // outcome, so the sender forwards them again.
   // REQUIRES: this node is the active controller of the batch's epoch.
   void HandleWrites(Now now, const v1::ForwardWritesRequest& request,
                     Done<v1::ForwardWritesResponse> done);
@@ -42,8 +44,16 @@ class TenantDuty final : public LeaderDuty {
   TimePoint NextDeadline() const override;
 
  private:
-  void ExecuteBatch(Now now, const v1::ForwardWritesRequest& request,
+  struct Sender {
+    int64_t last_batch = 0;
+    TenantId last_tenant = 0;  // its next batch starts with the tenant after this one
+  };
+
+  void ExecuteBatch(Now now, const v1::ForwardWritesRequest& request, Sender& sender,
                     v1::ForwardWritesResponse& response);
+  // Returns the work that the write has cost.
+  int64_t ExecuteWrite(Now now, const v1::ForwardWritesRequest& request, int index, bool may_grow,
+                       v1::ForwardWritesResponse& response);
 
   const ControllerConfig& config_;
   const uint64_t generation_;
@@ -51,7 +61,7 @@ class TenantDuty final : public LeaderDuty {
   DeferredReplies& replies_;
   TenantLeases leases_;
   TenantUpkeep upkeep_;
-  std::map<uint64_t, int64_t> last_batches_;  // by process, in this epoch
+  std::map<uint64_t, Sender> senders_;  // by process, in this epoch
 };
 
 }  // namespace kvorum::controller

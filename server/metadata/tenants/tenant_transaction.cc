@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "server/metadata/tenants/tenant_writes.h"
+#include "server/metadata/tenants/work.h"
 
 namespace kvorum::tenants {
 namespace {
@@ -73,7 +74,10 @@ class TransactionPlanner {
   // A generous bound on what an operation adds to a record beyond its keys and its value.
   static constexpr size_t kOperationBytes = 48;
 
-  int64_t Work() const { return static_cast<int64_t>(compared_keys_ + change_count_); }
+  int64_t Work() const {
+    return static_cast<int64_t>(compared_keys_ + change_count_ * kWorkOfChange) +
+           WorkOfBytes(record_bytes_);
+  }
 
   // NOLINTNEXTLINE(misc-no-recursion): protobuf limits the depth to 100.
   v1::TenantError Run(const v1::TenantTransaction& transaction) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/metadata/acls/caller.h"
+#include "server/metadata/tenants/work.h"
 
 namespace kvorum::tenants {
 namespace {
@@ -83,7 +84,7 @@ WriteDecision DecideLeaseEnd(const Tenant& tenant, LeaseId id) {
   if (lease == nullptr) {
     return {v1::TENANT_ERROR_LEASE_NOT_FOUND};
   }
-  WriteDecision decision{.work = static_cast<int64_t>(lease->keys.size())};
+  WriteDecision decision{.work = static_cast<int64_t>(lease->keys.size()) * kWorkOfChange};
   decision.outcome.set_revision(tenant.keyspace.revision() + (lease->keys.empty() ? 0 : 1));
   v1::TenantRevisionRecord& record = *decision.record.mutable_tenant_revision();
   record.set_tenant_id(tenant.id());

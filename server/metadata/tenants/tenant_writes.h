@@ -22,7 +22,7 @@ struct WriteDecision {
   v1::TenantError error = v1::TENANT_ERROR_NONE;
   v1::TenantOutcome outcome = {};
   v1::MetadataRecord record = {};  // has no kind if the write changes nothing
-  int64_t work = 0;                // the number of keys that were compared or changed
+  int64_t work = 0;                // to decide, log and apply it, in the units of work.h
 
   bool has_record() const { return record.record_case() != v1::MetadataRecord::RECORD_NOT_SET; }
 };
