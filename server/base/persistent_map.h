@@ -9,6 +9,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "server/base/background_free.h"
 #include "server/base/check.h"
 
 namespace kvorum {
@@ -29,6 +30,7 @@ namespace kvorum {
 template <typename Key, typename Value, bool IsRanked = false>
 class PersistentMap {
   static constexpr size_t kMaxHeight = 48;  // an AVL tree of 2^32 entries is at most 46 high
+  static constexpr int kMaxInlineFrees = 16'384;
 
   struct Node;
 
@@ -83,7 +85,11 @@ class PersistentMap {
     std::swap(size_, other.size_);
     return *this;
   }
-  ~PersistentMap() { Release(root_); }
+  // A map that was the last to hold many nodes frees most of them in the background.
+  ~PersistentMap() {
+    int budget = kMaxInlineFrees;
+    ReleaseSome(root_, budget);
+  }
 
   size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
@@ -279,6 +285,23 @@ class PersistentMap {
     // The last holder must see what the others did before they let go.
     while (node != nullptr && node->reference_count.fetch_sub(1, std::memory_order_acq_rel) == 1) {
       Release(node->left);
+      Node* right = node->right;
+      delete node;
+      node = right;
+    }
+  }
+
+  // Like Release, but passes the subtrees beyond `budget` nodes to the background.
+  static void ReleaseSome(Node* node, int& budget) {
+    while (node != nullptr) {
+      if (budget <= 0) {
+        return FreeInBackground([node] { Release(node); });
+      }
+      if (node->reference_count.fetch_sub(1, std::memory_order_acq_rel) != 1) {
+        return;
+      }
+      --budget;
+      ReleaseSome(node->left, budget);
       Node* right = node->right;
       delete node;
       node = right;

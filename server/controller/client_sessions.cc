@@ -8,6 +8,7 @@
 #include <optional>
 #include <string_view>
 
+#include "server/base/background_free.h"
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
@@ -45,7 +46,7 @@ void ClientSessions::Stop() {
   EndWaits(kNever);
   sweep_from_.reset();
   lock_wait_end_ = kNever;
-  ports_.plan.Discard(std::make_shared<Deadlines<std::string>>(std::exchange(expiries_, {})));
+  DiscardInBackground(std::exchange(expiries_, {}));
 }
 
 Duration ClientSessions::RemainingLockWait(TimePoint now) const {

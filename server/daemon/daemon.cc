@@ -14,6 +14,7 @@
 #include "server/admin/page.h"
 #include "server/admin/scrape.h"
 #include "server/admin/stop_check.h"
+#include "server/base/background_free.h"
 #include "server/base/errors.h"
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
@@ -319,6 +320,7 @@ absl::Status Daemon::CheckRole() const {
 }
 
 void Daemon::StartNode() {
+  StartBackgroundFreeing();
   const uint64_t seed = RandomSeed();
   const AccessPolicy access = AccessPolicyOf(config_.security, refusal_log_);
   NodeConfig node = MakeNodeConfig(config_, properties_, client_endpoint_);

@@ -38,8 +38,6 @@ class LogAppender {
   virtual void ConfirmLeadership(const std::function<void(const absl::Status&)>& done) {
     done(absl::OkStatus());
   }
-  // Releases `garbage` off the loop, because freeing a large structure would delay other work.
-  virtual void Discard(std::shared_ptr<const void> garbage) { garbage.reset(); }
   // Appends one batch of `epoch` at the log's end.
   virtual void Append(Now now, Epoch epoch, int32_t record_count,
                       std::shared_ptr<const std::string> payload) = 0;

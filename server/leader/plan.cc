@@ -32,7 +32,7 @@ void Plan::Start(Now now, Epoch epoch, ImagePtr committed) {
 }
 
 void Plan::Stop() {
-  Discard(std::exchange(latest_, nullptr));
+  latest_.reset();
   committed_.reset();
   request_index_ = {};
   planned_hashes_.clear();

@@ -50,8 +50,6 @@ class Plan {
   bool has_ended() const { return is_started() && latest_->kafka().IsHandedBack(generation_); }
 
   const LogAppender& log() const { return log_; }
-  // Frees the large state of an ended leadership off the loop.
-  void Discard(std::shared_ptr<const void> garbage) { log_.Discard(std::move(garbage)); }
   Epoch epoch() const { return epoch_; }  // of the current or last start
   // Null while stopped.
   const ImagePtr& latest() const { return latest_; }

@@ -77,10 +77,6 @@ class Node::Appender : public controller::LogAppender {
   void ConfirmLeadership(const std::function<void(const absl::Status&)>& done) override {
     node_.read_offsets_.ConfirmAtEndOfTurn(done);
   }
-  void Discard(std::shared_ptr<const void> garbage) override {
-    node_.ports_.host.RunInBackground([last = std::move(garbage)]() mutable { last.reset(); },
-                                      [](Now) {});
-  }
   void Append(Now now, Epoch epoch, int32_t record_count,
               std::shared_ptr<const std::string> payload) override {
     bytes_ += payload->size();

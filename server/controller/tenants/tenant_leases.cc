@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <chrono>
-#include <memory>
 
+#include "server/base/background_free.h"
 #include "server/base/mutants.h"
 #include "server/metadata/tenants/tenant_writes.h"
 
@@ -17,7 +17,7 @@ constexpr int kLeaseEndsPerTurn = 500;
 
 void TenantLeases::Clear() {
   sweeps_.clear();
-  plan_.Discard(std::make_shared<Deadlines<Key>>(std::exchange(expiries_, {})));
+  DiscardInBackground(std::exchange(expiries_, {}));
 }
 
 void TenantLeases::Extend(TimePoint now, TenantId tenant, tenants::LeaseId lease,
