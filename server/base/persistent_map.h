@@ -245,6 +245,13 @@ class PersistentMap {
     return rank;
   }
 
+  // Calls `visit` with each entry that was inserted or changed since the copy `before`, and with
+  // O(log n) unchanged ones for each. It skips the subtrees that both share.
+  template <typename Visitor>
+  void VisitChangedSince(const PersistentMap& before, const Visitor& visit) const {
+    VisitUnshared(root_, before, visit);
+  }
+
   // Checks order, balance, heights and size: for tests. O(n).
   void CheckStructure() const {
     size_t count = 0;
@@ -288,6 +295,15 @@ class PersistentMap {
       Node* right = node->right;
       delete node;
       node = right;
+    }
+  }
+
+  template <typename Visitor>
+  static void VisitUnshared(const Node* node, const PersistentMap& other, const Visitor& visit) {
+    for (; node != nullptr && other.Find(node->entry.key) != &node->entry.value;
+         node = node->right) {
+      VisitUnshared(node->left, other, visit);
+      visit(node->entry);
     }
   }
 

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <future>
 #include <memory>
+#include <set>
 #include <thread>
 
 #include "server/base/background_free.h"
@@ -32,6 +33,27 @@ TEST(SharedTreesTest, MostOfALargeMapIsFreedInTheBackground) {
   drained.get_future().wait();
   EXPECT_EQ(freed, kEntries);
   EXPECT_LT(freed_here, kEntries / 5);
+}
+
+TEST(SharedTreesTest, AVisitOfChangesSkipsTheSharedEntries) {
+  PersistentMap<int, int> before;
+  for (int i = 0; i < 10'000; ++i) {
+    before.Insert(2 * i, 0);
+  }
+  PersistentMap<int, int> after = before;
+  *after.FindMutable(40) = 1;
+  after.Insert(7'001, 1);
+  after.Erase(19'000);
+  std::set<int> changed;
+  int visits = 0;
+  after.VisitChangedSince(before, [&](const auto& entry) {
+    ++visits;
+    if (entry.value != 0) {
+      changed.insert(entry.key);
+    }
+  });
+  EXPECT_EQ(changed, (std::set<int>{40, 7'001}));
+  EXPECT_LT(visits, 100);
 }
 
 }  // namespace
