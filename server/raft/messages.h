@@ -139,6 +139,7 @@ struct FetchRequest {
   std::optional<KafkaProfile> kafka_profile{};  // filled in and read by Node
   bool asks_to_vote = false;                    // likewise
   bool is_loading = false;                      // likewise
+  int64_t memory_capacity = 0;                  // likewise
 };
 
 // Largest epoch at or below the one asked for, and where it ends.

@@ -1147,6 +1147,7 @@ type DataPlaneStatus struct {
 	LacksKafkaHistory bool                                `protobuf:"varint,24,opt,name=lacks_kafka_history,json=lacksKafkaHistory,proto3" json:"lacks_kafka_history,omitempty"` // a Kafka cluster's level is too low for KafkaHistoryRecord
 	FillingNamespaces []*DataPlaneStatus_FillingNamespace `protobuf:"bytes,50,rep,name=filling_namespaces,json=fillingNamespaces,proto3" json:"filling_namespaces,omitempty"`    // the 10 fullest, in descending order
 	FillingSessions   []*DataPlaneStatus_FillingSession   `protobuf:"bytes,70,rep,name=filling_sessions,json=fillingSessions,proto3" json:"filling_sessions,omitempty"`          // the 10 fullest, in descending order
+	Room              *DataPlaneStatus_Room               `protobuf:"bytes,90,opt,name=room,proto3" json:"room,omitempty"`                                                       // absent without tenants
 	// The longest recent delay of the leader's Kafka listener. 0 unless it is overloaded.
 	KafkaListenerDelayMs   int64                                 `protobuf:"varint,30,opt,name=kafka_listener_delay_ms,json=kafkaListenerDelayMs,proto3" json:"kafka_listener_delay_ms,omitempty"`
 	DeclinedPartitions     []*DataPlaneStatus_DeclinedPartitions `protobuf:"bytes,25,rep,name=declined_partitions,json=declinedPartitions,proto3" json:"declined_partitions,omitempty"`
@@ -1321,6 +1322,13 @@ func (x *DataPlaneStatus) GetFillingNamespaces() []*DataPlaneStatus_FillingNames
 func (x *DataPlaneStatus) GetFillingSessions() []*DataPlaneStatus_FillingSession {
 	if x != nil {
 		return x.FillingSessions
+	}
+	return nil
+}
+
+func (x *DataPlaneStatus) GetRoom() *DataPlaneStatus_Room {
+	if x != nil {
+		return x.Room
 	}
 	return nil
 }
@@ -2084,6 +2092,91 @@ func (x *DataPlaneStatus_FillingSession) GetPercent() int64 {
 	return 0
 }
 
+// The space for data, in bytes. Every controller holds all of it in memory.
+type DataPlaneStatus_Room struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	MemoryCapacity int64                  `protobuf:"varint,1,opt,name=memory_capacity,json=memoryCapacity,proto3" json:"memory_capacity,omitempty"`   // of the voter with the least memory; 0 if it is unknown
+	KeyMemory      int64                  `protobuf:"varint,2,opt,name=key_memory,json=keyMemory,proto3" json:"key_memory,omitempty"`                  // used by the tenants' keys and leases, entries and partitions
+	HistoryMemory  int64                  `protobuf:"varint,3,opt,name=history_memory,json=historyMemory,proto3" json:"history_memory,omitempty"`      // used by the tenants' histories
+	MemoryAtLimits int64                  `protobuf:"varint,4,opt,name=memory_at_limits,json=memoryAtLimits,proto3" json:"memory_at_limits,omitempty"` // that the tenants would need if all reached their limits
+	DiskAtLimits   int64                  `protobuf:"varint,5,opt,name=disk_at_limits,json=diskAtLimits,proto3" json:"disk_at_limits,omitempty"`       // likewise
+	DiskSize       int64                  `protobuf:"varint,6,opt,name=disk_size,json=diskSize,proto3" json:"disk_size,omitempty"`                     // of the leader
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *DataPlaneStatus_Room) Reset() {
+	*x = DataPlaneStatus_Room{}
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DataPlaneStatus_Room) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DataPlaneStatus_Room) ProtoMessage() {}
+
+func (x *DataPlaneStatus_Room) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DataPlaneStatus_Room.ProtoReflect.Descriptor instead.
+func (*DataPlaneStatus_Room) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 3}
+}
+
+func (x *DataPlaneStatus_Room) GetMemoryCapacity() int64 {
+	if x != nil {
+		return x.MemoryCapacity
+	}
+	return 0
+}
+
+func (x *DataPlaneStatus_Room) GetKeyMemory() int64 {
+	if x != nil {
+		return x.KeyMemory
+	}
+	return 0
+}
+
+func (x *DataPlaneStatus_Room) GetHistoryMemory() int64 {
+	if x != nil {
+		return x.HistoryMemory
+	}
+	return 0
+}
+
+func (x *DataPlaneStatus_Room) GetMemoryAtLimits() int64 {
+	if x != nil {
+		return x.MemoryAtLimits
+	}
+	return 0
+}
+
+func (x *DataPlaneStatus_Room) GetDiskAtLimits() int64 {
+	if x != nil {
+		return x.DiskAtLimits
+	}
+	return 0
+}
+
+func (x *DataPlaneStatus_Room) GetDiskSize() int64 {
+	if x != nil {
+		return x.DiskSize
+	}
+	return 0
+}
+
 // Partitions of one exclusive topic that a broker has recently failed to open.
 type DataPlaneStatus_DeclinedPartitions struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
@@ -2097,7 +2190,7 @@ type DataPlaneStatus_DeclinedPartitions struct {
 
 func (x *DataPlaneStatus_DeclinedPartitions) Reset() {
 	*x = DataPlaneStatus_DeclinedPartitions{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[25]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2109,7 +2202,7 @@ func (x *DataPlaneStatus_DeclinedPartitions) String() string {
 func (*DataPlaneStatus_DeclinedPartitions) ProtoMessage() {}
 
 func (x *DataPlaneStatus_DeclinedPartitions) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[25]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2122,7 +2215,7 @@ func (x *DataPlaneStatus_DeclinedPartitions) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use DataPlaneStatus_DeclinedPartitions.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_DeclinedPartitions) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 3}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 4}
 }
 
 func (x *DataPlaneStatus_DeclinedPartitions) GetBrokerId() int32 {
@@ -2167,7 +2260,7 @@ type DataPlaneStatus_UnservedPartition struct {
 
 func (x *DataPlaneStatus_UnservedPartition) Reset() {
 	*x = DataPlaneStatus_UnservedPartition{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[26]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2179,7 +2272,7 @@ func (x *DataPlaneStatus_UnservedPartition) String() string {
 func (*DataPlaneStatus_UnservedPartition) ProtoMessage() {}
 
 func (x *DataPlaneStatus_UnservedPartition) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[26]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2192,7 +2285,7 @@ func (x *DataPlaneStatus_UnservedPartition) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use DataPlaneStatus_UnservedPartition.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_UnservedPartition) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 4}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 5}
 }
 
 func (x *DataPlaneStatus_UnservedPartition) GetTopic() string {
@@ -2256,7 +2349,7 @@ type DataPlaneStatus_Service struct {
 
 func (x *DataPlaneStatus_Service) Reset() {
 	*x = DataPlaneStatus_Service{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[27]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2268,7 +2361,7 @@ func (x *DataPlaneStatus_Service) String() string {
 func (*DataPlaneStatus_Service) ProtoMessage() {}
 
 func (x *DataPlaneStatus_Service) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[27]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2281,7 +2374,7 @@ func (x *DataPlaneStatus_Service) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataPlaneStatus_Service.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_Service) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 5}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 6}
 }
 
 func (x *DataPlaneStatus_Service) GetTopic() string {
@@ -2392,7 +2485,7 @@ type DataPlaneStatus_Service_Partitions struct {
 
 func (x *DataPlaneStatus_Service_Partitions) Reset() {
 	*x = DataPlaneStatus_Service_Partitions{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[28]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2404,7 +2497,7 @@ func (x *DataPlaneStatus_Service_Partitions) String() string {
 func (*DataPlaneStatus_Service_Partitions) ProtoMessage() {}
 
 func (x *DataPlaneStatus_Service_Partitions) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[28]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2417,7 +2510,7 @@ func (x *DataPlaneStatus_Service_Partitions) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use DataPlaneStatus_Service_Partitions.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_Service_Partitions) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 5, 0}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 6, 0}
 }
 
 func (x *DataPlaneStatus_Service_Partitions) GetCount() int32 {
@@ -2444,7 +2537,7 @@ type DataPlaneStatus_Service_Moves struct {
 
 func (x *DataPlaneStatus_Service_Moves) Reset() {
 	*x = DataPlaneStatus_Service_Moves{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[29]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2456,7 +2549,7 @@ func (x *DataPlaneStatus_Service_Moves) String() string {
 func (*DataPlaneStatus_Service_Moves) ProtoMessage() {}
 
 func (x *DataPlaneStatus_Service_Moves) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[29]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2469,7 +2562,7 @@ func (x *DataPlaneStatus_Service_Moves) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataPlaneStatus_Service_Moves.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_Service_Moves) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 5, 1}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 6, 1}
 }
 
 func (x *DataPlaneStatus_Service_Moves) GetCause() string {
@@ -2570,7 +2663,7 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x05cause\x18\x01 \x01(\tR\x05cause\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x120\n" +
 	"\x14empty_data_directory\x18\x03 \x01(\bR\x12emptyDataDirectory\x12,\n" +
-	"\x12other_directory_id\x18\x04 \x01(\tR\x10otherDirectoryId\"\x95\x18\n" +
+	"\x12other_directory_id\x18\x04 \x01(\tR\x10otherDirectoryId\"\xaf\x1a\n" +
 	"\x0fDataPlaneStatus\x12!\n" +
 	"\fbroker_count\x18\x01 \x01(\x05R\vbrokerCount\x12.\n" +
 	"\x13active_broker_count\x18\x02 \x01(\x05R\x11activeBrokerCount\x12%\n" +
@@ -2592,7 +2685,8 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x0fstalled_brokers\x18\x17 \x03(\x05R\x0estalledBrokers\x12.\n" +
 	"\x13lacks_kafka_history\x18\x18 \x01(\bR\x11lacksKafkaHistory\x12Z\n" +
 	"\x12filling_namespaces\x182 \x03(\v2+.kvorum.v1.DataPlaneStatus.FillingNamespaceR\x11fillingNamespaces\x12T\n" +
-	"\x10filling_sessions\x18F \x03(\v2).kvorum.v1.DataPlaneStatus.FillingSessionR\x0ffillingSessions\x125\n" +
+	"\x10filling_sessions\x18F \x03(\v2).kvorum.v1.DataPlaneStatus.FillingSessionR\x0ffillingSessions\x123\n" +
+	"\x04room\x18Z \x01(\v2\x1f.kvorum.v1.DataPlaneStatus.RoomR\x04room\x125\n" +
 	"\x17kafka_listener_delay_ms\x18\x1e \x01(\x03R\x14kafkaListenerDelayMs\x12^\n" +
 	"\x13declined_partitions\x18\x19 \x03(\v2-.kvorum.v1.DataPlaneStatus.DeclinedPartitionsR\x12declinedPartitions\x12]\n" +
 	"\x13unserved_partitions\x18\x1a \x03(\v2,.kvorum.v1.DataPlaneStatus.UnservedPartitionR\x12unservedPartitions\x128\n" +
@@ -2612,7 +2706,15 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x0eFillingSession\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\x01 \x01(\tR\tsessionId\x12\x18\n" +
-	"\apercent\x18\x02 \x01(\x03R\apercent\x1a\x91\x01\n" +
+	"\apercent\x18\x02 \x01(\x03R\apercent\x1a\xe2\x01\n" +
+	"\x04Room\x12'\n" +
+	"\x0fmemory_capacity\x18\x01 \x01(\x03R\x0ememoryCapacity\x12\x1d\n" +
+	"\n" +
+	"key_memory\x18\x02 \x01(\x03R\tkeyMemory\x12%\n" +
+	"\x0ehistory_memory\x18\x03 \x01(\x03R\rhistoryMemory\x12(\n" +
+	"\x10memory_at_limits\x18\x04 \x01(\x03R\x0ememoryAtLimits\x12$\n" +
+	"\x0edisk_at_limits\x18\x05 \x01(\x03R\fdiskAtLimits\x12\x1b\n" +
+	"\tdisk_size\x18\x06 \x01(\x03R\bdiskSize\x1a\x91\x01\n" +
 	"\x12DeclinedPartitions\x12\x1b\n" +
 	"\tbroker_id\x18\x01 \x01(\x05R\bbrokerId\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12+\n" +
@@ -2744,7 +2846,7 @@ func file_kvorum_v1_quorum_proto_rawDescGZIP() []byte {
 }
 
 var file_kvorum_v1_quorum_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_kvorum_v1_quorum_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
+var file_kvorum_v1_quorum_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_kvorum_v1_quorum_proto_goTypes = []any{
 	(DiskState)(0),                             // 0: kvorum.v1.DiskState
 	(*QuorumVoter)(nil),                        // 1: kvorum.v1.QuorumVoter
@@ -2772,73 +2874,75 @@ var file_kvorum_v1_quorum_proto_goTypes = []any{
 	(*DataPlaneStatus_RefusedBroker)(nil),      // 23: kvorum.v1.DataPlaneStatus.RefusedBroker
 	(*DataPlaneStatus_FillingNamespace)(nil),   // 24: kvorum.v1.DataPlaneStatus.FillingNamespace
 	(*DataPlaneStatus_FillingSession)(nil),     // 25: kvorum.v1.DataPlaneStatus.FillingSession
-	(*DataPlaneStatus_DeclinedPartitions)(nil), // 26: kvorum.v1.DataPlaneStatus.DeclinedPartitions
-	(*DataPlaneStatus_UnservedPartition)(nil),  // 27: kvorum.v1.DataPlaneStatus.UnservedPartition
-	(*DataPlaneStatus_Service)(nil),            // 28: kvorum.v1.DataPlaneStatus.Service
-	(*DataPlaneStatus_Service_Partitions)(nil), // 29: kvorum.v1.DataPlaneStatus.Service.Partitions
-	(*DataPlaneStatus_Service_Moves)(nil),      // 30: kvorum.v1.DataPlaneStatus.Service.Moves
-	(*Endpoint)(nil),                           // 31: kvorum.v1.Endpoint
-	(*ResponseHeader)(nil),                     // 32: kvorum.v1.ResponseHeader
-	(PartitionOwner_State)(0),                  // 33: kvorum.v1.PartitionOwner.State
+	(*DataPlaneStatus_Room)(nil),               // 26: kvorum.v1.DataPlaneStatus.Room
+	(*DataPlaneStatus_DeclinedPartitions)(nil), // 27: kvorum.v1.DataPlaneStatus.DeclinedPartitions
+	(*DataPlaneStatus_UnservedPartition)(nil),  // 28: kvorum.v1.DataPlaneStatus.UnservedPartition
+	(*DataPlaneStatus_Service)(nil),            // 29: kvorum.v1.DataPlaneStatus.Service
+	(*DataPlaneStatus_Service_Partitions)(nil), // 30: kvorum.v1.DataPlaneStatus.Service.Partitions
+	(*DataPlaneStatus_Service_Moves)(nil),      // 31: kvorum.v1.DataPlaneStatus.Service.Moves
+	(*Endpoint)(nil),                           // 32: kvorum.v1.Endpoint
+	(*ResponseHeader)(nil),                     // 33: kvorum.v1.ResponseHeader
+	(PartitionOwner_State)(0),                  // 34: kvorum.v1.PartitionOwner.State
 }
 var file_kvorum_v1_quorum_proto_depIdxs = []int32{
-	31, // 0: kvorum.v1.QuorumVoter.controller_endpoint:type_name -> kvorum.v1.Endpoint
+	32, // 0: kvorum.v1.QuorumVoter.controller_endpoint:type_name -> kvorum.v1.Endpoint
 	1,  // 1: kvorum.v1.QuorumView.voters:type_name -> kvorum.v1.QuorumVoter
 	1,  // 2: kvorum.v1.AddVoterRequest.voter:type_name -> kvorum.v1.QuorumVoter
-	32, // 3: kvorum.v1.AddVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	33, // 3: kvorum.v1.AddVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
 	2,  // 4: kvorum.v1.AddVoterResponse.quorum:type_name -> kvorum.v1.QuorumView
-	32, // 5: kvorum.v1.RemoveVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	33, // 5: kvorum.v1.RemoveVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
 	2,  // 6: kvorum.v1.RemoveVoterResponse.quorum:type_name -> kvorum.v1.QuorumView
 	1,  // 7: kvorum.v1.UpdateVoterRequest.voter:type_name -> kvorum.v1.QuorumVoter
-	32, // 8: kvorum.v1.UpdateVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	33, // 8: kvorum.v1.UpdateVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
 	2,  // 9: kvorum.v1.UpdateVoterResponse.quorum:type_name -> kvorum.v1.QuorumView
-	32, // 10: kvorum.v1.TransferLeadershipResponse.header:type_name -> kvorum.v1.ResponseHeader
+	33, // 10: kvorum.v1.TransferLeadershipResponse.header:type_name -> kvorum.v1.ResponseHeader
 	2,  // 11: kvorum.v1.TransferLeadershipResponse.quorum:type_name -> kvorum.v1.QuorumView
-	31, // 12: kvorum.v1.ControllerNode.controller_endpoint:type_name -> kvorum.v1.Endpoint
-	32, // 13: kvorum.v1.DescribeClusterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	32, // 12: kvorum.v1.ControllerNode.controller_endpoint:type_name -> kvorum.v1.Endpoint
+	33, // 13: kvorum.v1.DescribeClusterResponse.header:type_name -> kvorum.v1.ResponseHeader
 	12, // 14: kvorum.v1.DescribeClusterResponse.controllers:type_name -> kvorum.v1.ControllerNode
-	31, // 15: kvorum.v1.ReplicaStatus.controller_endpoint:type_name -> kvorum.v1.Endpoint
+	32, // 15: kvorum.v1.ReplicaStatus.controller_endpoint:type_name -> kvorum.v1.Endpoint
 	0,  // 16: kvorum.v1.ReplicaStatus.disk:type_name -> kvorum.v1.DiskState
 	16, // 17: kvorum.v1.ReplicaStatus.address_problem:type_name -> kvorum.v1.AddressProblem
 	23, // 18: kvorum.v1.DataPlaneStatus.refused_brokers:type_name -> kvorum.v1.DataPlaneStatus.RefusedBroker
 	24, // 19: kvorum.v1.DataPlaneStatus.filling_namespaces:type_name -> kvorum.v1.DataPlaneStatus.FillingNamespace
 	25, // 20: kvorum.v1.DataPlaneStatus.filling_sessions:type_name -> kvorum.v1.DataPlaneStatus.FillingSession
-	26, // 21: kvorum.v1.DataPlaneStatus.declined_partitions:type_name -> kvorum.v1.DataPlaneStatus.DeclinedPartitions
-	27, // 22: kvorum.v1.DataPlaneStatus.unserved_partitions:type_name -> kvorum.v1.DataPlaneStatus.UnservedPartition
-	28, // 23: kvorum.v1.DataPlaneStatus.services:type_name -> kvorum.v1.DataPlaneStatus.Service
-	32, // 24: kvorum.v1.DescribeQuorumResponse.header:type_name -> kvorum.v1.ResponseHeader
-	15, // 25: kvorum.v1.DescribeQuorumResponse.voters:type_name -> kvorum.v1.ReplicaStatus
-	15, // 26: kvorum.v1.DescribeQuorumResponse.observers:type_name -> kvorum.v1.ReplicaStatus
-	1,  // 27: kvorum.v1.DescribeQuorumResponse.committed_voters:type_name -> kvorum.v1.QuorumVoter
-	18, // 28: kvorum.v1.DescribeQuorumResponse.security:type_name -> kvorum.v1.NodeSecurity
-	17, // 29: kvorum.v1.DescribeQuorumResponse.data_plane:type_name -> kvorum.v1.DataPlaneStatus
-	19, // 30: kvorum.v1.DescribeQuorumResponse.generation_summary:type_name -> kvorum.v1.GenerationSummary
-	22, // 31: kvorum.v1.DescribeQuorumResponse.rivals:type_name -> kvorum.v1.Rival
-	21, // 32: kvorum.v1.DescribeQuorumResponse.snapshot_copy:type_name -> kvorum.v1.SnapshotCopyProgress
-	33, // 33: kvorum.v1.DataPlaneStatus.UnservedPartition.state:type_name -> kvorum.v1.PartitionOwner.State
-	29, // 34: kvorum.v1.DataPlaneStatus.Service.unassigned:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
-	29, // 35: kvorum.v1.DataPlaneStatus.Service.parked_by_controller:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
-	29, // 36: kvorum.v1.DataPlaneStatus.Service.parked_by_operator:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
-	30, // 37: kvorum.v1.DataPlaneStatus.Service.moves:type_name -> kvorum.v1.DataPlaneStatus.Service.Moves
-	29, // 38: kvorum.v1.DataPlaneStatus.Service.oversized:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
-	29, // 39: kvorum.v1.DataPlaneStatus.Service.without_standby:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
-	14, // 40: kvorum.v1.QuorumService.DescribeQuorum:input_type -> kvorum.v1.DescribeQuorumRequest
-	11, // 41: kvorum.v1.QuorumService.DescribeCluster:input_type -> kvorum.v1.DescribeClusterRequest
-	3,  // 42: kvorum.v1.QuorumService.AddVoter:input_type -> kvorum.v1.AddVoterRequest
-	5,  // 43: kvorum.v1.QuorumService.RemoveVoter:input_type -> kvorum.v1.RemoveVoterRequest
-	7,  // 44: kvorum.v1.QuorumService.UpdateVoter:input_type -> kvorum.v1.UpdateVoterRequest
-	9,  // 45: kvorum.v1.QuorumService.TransferLeadership:input_type -> kvorum.v1.TransferLeadershipRequest
-	20, // 46: kvorum.v1.QuorumService.DescribeQuorum:output_type -> kvorum.v1.DescribeQuorumResponse
-	13, // 47: kvorum.v1.QuorumService.DescribeCluster:output_type -> kvorum.v1.DescribeClusterResponse
-	4,  // 48: kvorum.v1.QuorumService.AddVoter:output_type -> kvorum.v1.AddVoterResponse
-	6,  // 49: kvorum.v1.QuorumService.RemoveVoter:output_type -> kvorum.v1.RemoveVoterResponse
-	8,  // 50: kvorum.v1.QuorumService.UpdateVoter:output_type -> kvorum.v1.UpdateVoterResponse
-	10, // 51: kvorum.v1.QuorumService.TransferLeadership:output_type -> kvorum.v1.TransferLeadershipResponse
-	46, // [46:52] is the sub-list for method output_type
-	40, // [40:46] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	26, // 21: kvorum.v1.DataPlaneStatus.room:type_name -> kvorum.v1.DataPlaneStatus.Room
+	27, // 22: kvorum.v1.DataPlaneStatus.declined_partitions:type_name -> kvorum.v1.DataPlaneStatus.DeclinedPartitions
+	28, // 23: kvorum.v1.DataPlaneStatus.unserved_partitions:type_name -> kvorum.v1.DataPlaneStatus.UnservedPartition
+	29, // 24: kvorum.v1.DataPlaneStatus.services:type_name -> kvorum.v1.DataPlaneStatus.Service
+	33, // 25: kvorum.v1.DescribeQuorumResponse.header:type_name -> kvorum.v1.ResponseHeader
+	15, // 26: kvorum.v1.DescribeQuorumResponse.voters:type_name -> kvorum.v1.ReplicaStatus
+	15, // 27: kvorum.v1.DescribeQuorumResponse.observers:type_name -> kvorum.v1.ReplicaStatus
+	1,  // 28: kvorum.v1.DescribeQuorumResponse.committed_voters:type_name -> kvorum.v1.QuorumVoter
+	18, // 29: kvorum.v1.DescribeQuorumResponse.security:type_name -> kvorum.v1.NodeSecurity
+	17, // 30: kvorum.v1.DescribeQuorumResponse.data_plane:type_name -> kvorum.v1.DataPlaneStatus
+	19, // 31: kvorum.v1.DescribeQuorumResponse.generation_summary:type_name -> kvorum.v1.GenerationSummary
+	22, // 32: kvorum.v1.DescribeQuorumResponse.rivals:type_name -> kvorum.v1.Rival
+	21, // 33: kvorum.v1.DescribeQuorumResponse.snapshot_copy:type_name -> kvorum.v1.SnapshotCopyProgress
+	34, // 34: kvorum.v1.DataPlaneStatus.UnservedPartition.state:type_name -> kvorum.v1.PartitionOwner.State
+	30, // 35: kvorum.v1.DataPlaneStatus.Service.unassigned:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	30, // 36: kvorum.v1.DataPlaneStatus.Service.parked_by_controller:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	30, // 37: kvorum.v1.DataPlaneStatus.Service.parked_by_operator:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	31, // 38: kvorum.v1.DataPlaneStatus.Service.moves:type_name -> kvorum.v1.DataPlaneStatus.Service.Moves
+	30, // 39: kvorum.v1.DataPlaneStatus.Service.oversized:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	30, // 40: kvorum.v1.DataPlaneStatus.Service.without_standby:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	14, // 41: kvorum.v1.QuorumService.DescribeQuorum:input_type -> kvorum.v1.DescribeQuorumRequest
+	11, // 42: kvorum.v1.QuorumService.DescribeCluster:input_type -> kvorum.v1.DescribeClusterRequest
+	3,  // 43: kvorum.v1.QuorumService.AddVoter:input_type -> kvorum.v1.AddVoterRequest
+	5,  // 44: kvorum.v1.QuorumService.RemoveVoter:input_type -> kvorum.v1.RemoveVoterRequest
+	7,  // 45: kvorum.v1.QuorumService.UpdateVoter:input_type -> kvorum.v1.UpdateVoterRequest
+	9,  // 46: kvorum.v1.QuorumService.TransferLeadership:input_type -> kvorum.v1.TransferLeadershipRequest
+	20, // 47: kvorum.v1.QuorumService.DescribeQuorum:output_type -> kvorum.v1.DescribeQuorumResponse
+	13, // 48: kvorum.v1.QuorumService.DescribeCluster:output_type -> kvorum.v1.DescribeClusterResponse
+	4,  // 49: kvorum.v1.QuorumService.AddVoter:output_type -> kvorum.v1.AddVoterResponse
+	6,  // 50: kvorum.v1.QuorumService.RemoveVoter:output_type -> kvorum.v1.RemoveVoterResponse
+	8,  // 51: kvorum.v1.QuorumService.UpdateVoter:output_type -> kvorum.v1.UpdateVoterResponse
+	10, // 52: kvorum.v1.QuorumService.TransferLeadership:output_type -> kvorum.v1.TransferLeadershipResponse
+	47, // [47:53] is the sub-list for method output_type
+	41, // [41:47] is the sub-list for method input_type
+	41, // [41:41] is the sub-list for extension type_name
+	41, // [41:41] is the sub-list for extension extendee
+	0,  // [0:41] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_quorum_proto_init() }
@@ -2858,7 +2962,7 @@ func file_kvorum_v1_quorum_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_quorum_proto_rawDesc), len(file_kvorum_v1_quorum_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   30,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

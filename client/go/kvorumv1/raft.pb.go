@@ -1140,13 +1140,14 @@ type FetchRequest struct {
 	MaxBytes           uint32                 `protobuf:"varint,8,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
 	Round              uint64                 `protobuf:"varint,9,opt,name=round,proto3" json:"round,omitempty"` // the last round number seen from this leader: confirms its leadership
 	// True if the requester lost data. Such a fetch acknowledges nothing.
-	Quarantined   bool          `protobuf:"varint,10,opt,name=quarantined,proto3" json:"quarantined,omitempty"`
-	Disk          DiskState     `protobuf:"varint,11,opt,name=disk,proto3,enum=kvorum.v1.DiskState" json:"disk,omitempty"`           // the requester's own
-	KafkaProfile  *KafkaProfile `protobuf:"bytes,12,opt,name=kafka_profile,json=kafkaProfile,proto3" json:"kafka_profile,omitempty"` // set if the requester runs with Kafka's properties
-	AsksToVote    bool          `protobuf:"varint,13,opt,name=asks_to_vote,json=asksToVote,proto3" json:"asks_to_vote,omitempty"`    // as in KafkaProfile, for a requester that has none
-	Loading       bool          `protobuf:"varint,14,opt,name=loading,proto3" json:"loading,omitempty"`                              // as in ReplicaStatus
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Quarantined    bool          `protobuf:"varint,10,opt,name=quarantined,proto3" json:"quarantined,omitempty"`
+	Disk           DiskState     `protobuf:"varint,11,opt,name=disk,proto3,enum=kvorum.v1.DiskState" json:"disk,omitempty"`                  // the requester's own
+	KafkaProfile   *KafkaProfile `protobuf:"bytes,12,opt,name=kafka_profile,json=kafkaProfile,proto3" json:"kafka_profile,omitempty"`        // set if the requester runs with Kafka's properties
+	AsksToVote     bool          `protobuf:"varint,13,opt,name=asks_to_vote,json=asksToVote,proto3" json:"asks_to_vote,omitempty"`           // as in KafkaProfile, for a requester that has none
+	Loading        bool          `protobuf:"varint,14,opt,name=loading,proto3" json:"loading,omitempty"`                                     // as in ReplicaStatus
+	MemoryCapacity int64         `protobuf:"varint,20,opt,name=memory_capacity,json=memoryCapacity,proto3" json:"memory_capacity,omitempty"` // the bytes of data that the requester can hold; 0: unknown
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *FetchRequest) Reset() {
@@ -1275,6 +1276,13 @@ func (x *FetchRequest) GetLoading() bool {
 		return x.Loading
 	}
 	return false
+}
+
+func (x *FetchRequest) GetMemoryCapacity() int64 {
+	if x != nil {
+		return x.MemoryCapacity
+	}
+	return 0
 }
 
 // A controller's identity and quorum settings, from its Kafka files.
@@ -1976,7 +1984,7 @@ const file_kvorum_v1_raft_proto_rawDesc = "" +
 	"\x14preferred_candidates\x18\x03 \x03(\v2\x15.kvorum.v1.ReplicaKeyR\x13preferredCandidates\x12\x1a\n" +
 	"\btransfer\x18\x04 \x01(\bR\btransfer\"O\n" +
 	"\x16EndQuorumEpochResponse\x125\n" +
-	"\x06header\x18\x01 \x01(\v2\x1d.kvorum.v1.RaftResponseHeaderR\x06header\"\xaf\x04\n" +
+	"\x06header\x18\x01 \x01(\v2\x1d.kvorum.v1.RaftResponseHeaderR\x06header\"\xd8\x04\n" +
 	"\fFetchRequest\x124\n" +
 	"\x06header\x18\x01 \x01(\v2\x1c.kvorum.v1.RaftRequestHeaderR\x06header\x120\n" +
 	"\x14current_leader_epoch\x18\x02 \x01(\x05R\x12currentLeaderEpoch\x12!\n" +
@@ -1993,7 +2001,8 @@ const file_kvorum_v1_raft_proto_rawDesc = "" +
 	"\rkafka_profile\x18\f \x01(\v2\x17.kvorum.v1.KafkaProfileR\fkafkaProfile\x12 \n" +
 	"\fasks_to_vote\x18\r \x01(\bR\n" +
 	"asksToVote\x12\x18\n" +
-	"\aloading\x18\x0e \x01(\bR\aloading\"\xa7\x01\n" +
+	"\aloading\x18\x0e \x01(\bR\aloading\x12'\n" +
+	"\x0fmemory_capacity\x18\x14 \x01(\x03R\x0ememoryCapacity\"\xa7\x01\n" +
 	"\fKafkaProfile\x12!\n" +
 	"\fdirectory_id\x18\x01 \x01(\fR\vdirectoryId\x12,\n" +
 	"\x12static_voters_hash\x18\x02 \x01(\x06R\x10staticVotersHash\x12 \n" +

@@ -5508,7 +5508,9 @@ func (x *RemoveTenantRecord) GetName() string {
 	return ""
 }
 
-// One revision of a tenant, or the end of one of its leases.
+// One revision of a tenant, or the end of one of its leases. From level 12, a large revision takes
+// several records. The first has the operations and opens the revision. The others have only
+// `tenant_id`, `revision`, `change_count` and `remaining`, and the last makes the revision visible.
 type TenantRevisionRecord struct {
 	state         protoimpl.MessageState            `protogen:"open.v1"`
 	TenantId      uint64                            `protobuf:"fixed64,1,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
@@ -5516,6 +5518,7 @@ type TenantRevisionRecord struct {
 	Operations    []*TenantRevisionRecord_Operation `protobuf:"bytes,3,rep,name=operations,proto3" json:"operations,omitempty"`                       // applied in order; a deletion proceeds in key order
 	EndedLease    int64                             `protobuf:"varint,4,opt,name=ended_lease,json=endedLease,proto3" json:"ended_lease,omitempty"`    // if not 0, this lease and its keys are removed
 	ChangeCount   int32                             `protobuf:"varint,5,opt,name=change_count,json=changeCount,proto3" json:"change_count,omitempty"` // the number of changed keys, which the replay checks
+	Remaining     int32                             `protobuf:"varint,6,opt,name=remaining,proto3" json:"remaining,omitempty"`                        // the changes that later records apply; needs level 12
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5585,6 +5588,13 @@ func (x *TenantRevisionRecord) GetChangeCount() int32 {
 	return 0
 }
 
+func (x *TenantRevisionRecord) GetRemaining() int32 {
+	if x != nil {
+		return x.Remaining
+	}
+	return 0
+}
+
 // Grants a lease. Its deadline is soft state of the leader.
 type TenantLeaseRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5648,10 +5658,13 @@ func (x *TenantLeaseRecord) GetTtlSeconds() int64 {
 
 // Raises the bounds of a tenant's history. See TenantRecord.
 type TenantCompactionRecord struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	TenantId      uint64                 `protobuf:"fixed64,1,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
-	Compacted     int64                  `protobuf:"varint,2,opt,name=compacted,proto3" json:"compacted,omitempty"`
-	Trimmed       int64                  `protobuf:"varint,3,opt,name=trimmed,proto3" json:"trimmed,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	TenantId  uint64                 `protobuf:"fixed64,1,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
+	Compacted int64                  `protobuf:"varint,2,opt,name=compacted,proto3" json:"compacted,omitempty"`
+	Trimmed   int64                  `protobuf:"varint,3,opt,name=trimmed,proto3" json:"trimmed,omitempty"`
+	// If not 0, only this many of the changes below `trimmed` are dropped, and later records drop
+	// the others. Needs level 12.
+	MaxDrops      int32 `protobuf:"varint,4,opt,name=max_drops,json=maxDrops,proto3" json:"max_drops,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5703,6 +5716,13 @@ func (x *TenantCompactionRecord) GetCompacted() int64 {
 func (x *TenantCompactionRecord) GetTrimmed() int64 {
 	if x != nil {
 		return x.Trimmed
+	}
+	return 0
+}
+
+func (x *TenantCompactionRecord) GetMaxDrops() int32 {
+	if x != nil {
+		return x.MaxDrops
 	}
 	return 0
 }
@@ -7370,7 +7390,7 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\x06change\x18\x10 \x01(\tR\x06change\"E\n" +
 	"\x12RemoveTenantRecord\x12\x1b\n" +
 	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"\xe8\x02\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"\x86\x03\n" +
 	"\x14TenantRevisionRecord\x12\x1b\n" +
 	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x03R\brevision\x12I\n" +
@@ -7379,7 +7399,8 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"operations\x12\x1f\n" +
 	"\vended_lease\x18\x04 \x01(\x03R\n" +
 	"endedLease\x12!\n" +
-	"\fchange_count\x18\x05 \x01(\x05R\vchangeCount\x1a\x87\x01\n" +
+	"\fchange_count\x18\x05 \x01(\x05R\vchangeCount\x12\x1c\n" +
+	"\tremaining\x18\x06 \x01(\x05R\tremaining\x1a\x87\x01\n" +
 	"\tOperation\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x14\n" +
@@ -7391,11 +7412,12 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x12\x19\n" +
 	"\blease_id\x18\x02 \x01(\x03R\aleaseId\x12\x1f\n" +
 	"\vttl_seconds\x18\x03 \x01(\x03R\n" +
-	"ttlSeconds\"m\n" +
+	"ttlSeconds\"\x8a\x01\n" +
 	"\x16TenantCompactionRecord\x12\x1b\n" +
 	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x12\x1c\n" +
 	"\tcompacted\x18\x02 \x01(\x03R\tcompacted\x12\x18\n" +
-	"\atrimmed\x18\x03 \x01(\x03R\atrimmed\"\xe4\x01\n" +
+	"\atrimmed\x18\x03 \x01(\x03R\atrimmed\x12\x1b\n" +
+	"\tmax_drops\x18\x04 \x01(\x05R\bmaxDrops\"\xe4\x01\n" +
 	"\tTenantKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12'\n" +

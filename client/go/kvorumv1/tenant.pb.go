@@ -94,8 +94,11 @@ type TenantInfo struct {
 	Bytes             int64                  `protobuf:"varint,9,opt,name=bytes,proto3" json:"bytes,omitempty"` // each key counts with its value and 128 bytes of overhead
 	HistoryBytes      int64                  `protobuf:"varint,10,opt,name=history_bytes,json=historyBytes,proto3" json:"history_bytes,omitempty"`
 	LeaseCount        int64                  `protobuf:"varint,11,opt,name=lease_count,json=leaseCount,proto3" json:"lease_count,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// The bytes that each controller needs if the tenant reaches its limits.
+	MemoryAtLimits int64 `protobuf:"varint,20,opt,name=memory_at_limits,json=memoryAtLimits,proto3" json:"memory_at_limits,omitempty"`
+	DiskAtLimits   int64 `protobuf:"varint,21,opt,name=disk_at_limits,json=diskAtLimits,proto3" json:"disk_at_limits,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *TenantInfo) Reset() {
@@ -201,6 +204,20 @@ func (x *TenantInfo) GetHistoryBytes() int64 {
 func (x *TenantInfo) GetLeaseCount() int64 {
 	if x != nil {
 		return x.LeaseCount
+	}
+	return 0
+}
+
+func (x *TenantInfo) GetMemoryAtLimits() int64 {
+	if x != nil {
+		return x.MemoryAtLimits
+	}
+	return 0
+}
+
+func (x *TenantInfo) GetDiskAtLimits() int64 {
+	if x != nil {
+		return x.DiskAtLimits
 	}
 	return 0
 }
@@ -1095,7 +1112,7 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\tmax_bytes\x18\x01 \x01(\x03R\bmaxBytes\x12*\n" +
 	"\x11max_history_bytes\x18\x02 \x01(\x03R\x0fmaxHistoryBytes\x12\x1d\n" +
 	"\n" +
-	"max_leases\x18\x03 \x01(\x03R\tmaxLeases\"\xf7\x03\n" +
+	"max_leases\x18\x03 \x01(\x03R\tmaxLeases\"\xc7\x04\n" +
 	"\n" +
 	"TenantInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
@@ -1110,7 +1127,9 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\rhistory_bytes\x18\n" +
 	" \x01(\x03R\fhistoryBytes\x12\x1f\n" +
 	"\vlease_count\x18\v \x01(\x03R\n" +
-	"leaseCount\x1ag\n" +
+	"leaseCount\x12(\n" +
+	"\x10memory_at_limits\x18\x14 \x01(\x03R\x0ememoryAtLimits\x12$\n" +
+	"\x0edisk_at_limits\x18\x15 \x01(\x03R\fdiskAtLimits\x1ag\n" +
 	"\aBinding\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x1b\n" +
 	"\tread_only\x18\x02 \x01(\bR\breadOnly\x12!\n" +
