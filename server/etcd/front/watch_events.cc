@@ -25,9 +25,8 @@ std::optional<tenants::Revision> FindNextChange(const tenants::Keyspace& keyspac
                                                 const tenants::KeyRange& range,
                                                 tenants::Revision from, int64_t max_steps) {
   tenants::RangeReader reader(keyspace, range, {from, 0});
-  reader.set_max_steps(max_steps);
   tenants::Revision next = keyspace.revision() + 1;
-  while (reader.Next()) {
+  while (reader.steps() < max_steps && reader.Next()) {
     next = std::min(next, reader.next_change().value_or(tenants::Place{next, 0}).revision);
   }
   return reader.steps() < max_steps ? std::optional(next) : std::nullopt;

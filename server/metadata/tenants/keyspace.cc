@@ -12,6 +12,13 @@ uint64_t HashOfLease(LeaseId id, int64_t ttl_seconds) {
   return HashNumbers({static_cast<uint64_t>(id), static_cast<uint64_t>(ttl_seconds)});
 }
 
+// With these in an index, a read of the past follows a bounded number of a key's changes.
+bool IsLandmark(const Change& change) {
+  constexpr int64_t kOverwritesPerLandmark = 16;
+  return change.before &&
+         (!change.after || change.before.fields().version % kOverwritesPerLandmark == 0);
+}
+
 }  // namespace
 
 uint64_t Keyspace::Hash() const {
@@ -144,8 +151,8 @@ KeyVersion Keyspace::LoadVersion(const v1::TenantKey& record) {
 
 void Keyspace::SetChange(Place place, Change change) {
   CountChange(place, change, 1);
-  if (!change.after) {
-    deletions_.Insert({change.before.key(), place}, change.before);
+  if (IsLandmark(change)) {
+    landmarks_.Insert({change.before.key(), place}, change.before);
   }
   if (const std::optional<Change> replaced = changes_.Exchange(place, std::move(change))) {
     CountChange(place, *replaced, -1);
@@ -155,8 +162,8 @@ void Keyspace::SetChange(Place place, Change change) {
 void Keyspace::DropOldestChange() {
   const auto& [place, change] = changes_.front();
   CountChange(place, change, -1);
-  if (!change.after) {
-    deletions_.Erase(std::pair(change.before.key(), place));
+  if (IsLandmark(change)) {
+    landmarks_.Erase(std::pair(change.before.key(), place));
   }
   changes_.EraseFront();
 }
@@ -197,7 +204,7 @@ void Keyspace::Purge(int32_t count) {
 
 void Keyspace::DropHistory() {
   changes_ = {};
-  deletions_ = {};
+  landmarks_ = {};
   history_bytes_ = 0;
   history_hash_ = 0;
   compacted_ = revision_;

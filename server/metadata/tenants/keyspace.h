@@ -35,19 +35,32 @@ struct Lease {
 
 // The keys, leases and history of one tenant. Copies take O(1) and share structure. A record that
 // cannot be applied ends the process, with a message that has no key and no value.
+//
+// For example, let revision 2 put a=x, revision 3 put a=y and b=z, and revision 4 delete a:
+//
+//   keys        b: z@3.1
+//   changes     2.0: none -> x@2.0    3.0: x@2.0 -> y@3.0    3.1: none -> z@3.1
+//               4.0: y@3.0 -> none
+//   landmarks   (a, 4.0): y@3.0
+//
+// A read of `a` at revision 2 is at the place 3.0. It starts from the key's first landmark at or
+// after that place, or else from the live version, and so finds y@3.0. That version is not older
+// than the place, so the read looks up the change 3.0, and returns its earlier version x@2.0.
+// Trimming to revision 4 drops the first three changes, and with them x.
 class Keyspace {
  public:
   using Keys = PersistentMap<std::string_view, KeyVersion, /*IsRanked=*/true>;
   using Changes = PersistentMap<Place, Change, /*IsRanked=*/true>;
-  using Deletions = PersistentMap<std::pair<std::string_view, Place>, KeyVersion>;
+  using Landmarks = PersistentMap<std::pair<std::string_view, Place>, KeyVersion>;
   using Leases = PersistentMap<LeaseId, Lease>;
 
   const Keys& keys() const { return keys_; }
   const Leases& leases() const { return leases_; }
   // Every change from the revision trimmed() on.
   const Changes& changes() const { return changes_; }
-  // The versions that those changes have deleted, by key and by the place of the deletion.
-  const Deletions& deletions() const { return deletions_; }
+  // The versions that some of those changes have ended, by key and by the place of the change.
+  // These are all deletions and every 16th overwrite of a key.
+  const Landmarks& landmarks() const { return landmarks_; }
 
   Revision revision() const { return revision_; }
   Revision compacted() const { return compacted_; }
@@ -88,7 +101,7 @@ class Keyspace {
   Keys keys_;
   Leases leases_;
   Changes changes_;
-  Deletions deletions_;
+  Landmarks landmarks_;
   Revision revision_ = 1;
   Revision compacted_ = -1;
   Revision trimmed_ = -1;

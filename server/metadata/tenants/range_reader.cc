@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/base/check.h"
+#include "server/metadata/tenants/work.h"
 
 namespace kvorum::tenants {
 namespace {
@@ -20,48 +21,48 @@ RangeReader::RangeReader(const Keyspace& keyspace, const KeyRange& range, Place 
       live_(after.empty() ? keyspace.keys().lower_bound(range.key)
                           : keyspace.keys().upper_bound(after)) {
   if (place.revision <= keyspace.revision()) {
-    deleted_ = keyspace.deletions().lower_bound(after.empty() ? std::pair(range.key, Place())
-                                                              : std::pair(after, kLastPlace));
+    landmark_ = keyspace.landmarks().lower_bound(after.empty() ? std::pair(range.key, Place())
+                                                               : std::pair(after, kLastPlace));
   }
 }
 
 bool RangeReader::Next() {
-  const Keyspace::Deletions& deletions = keyspace_.deletions();
+  const Keyspace::Landmarks& landmarks = keyspace_.landmarks();
   const bool has_live = live_ != keyspace_.keys().end();
-  const bool has_deleted = deleted_ != deletions.end();
-  if (!has_live && !has_deleted) {
+  const bool has_landmark = landmark_ != landmarks.end();
+  if (!has_live && !has_landmark) {
     return false;
   }
-  key_ = !has_deleted || (has_live && live_->key <= deleted_->key.first) ? live_->key
-                                                                         : deleted_->key.first;
+  key_ = !has_landmark || (has_live && live_->key <= landmark_->key.first) ? live_->key
+                                                                           : landmark_->key.first;
   if (!range_.Reaches(key_)) {
     return false;
   }
-  ++steps_;
+  steps_ += WorkOfKey(key_);
   version_ = nullptr;
   next_change_.reset();
   if (has_live && live_->key == key_) {
     version_ = &live_->value;
     ++live_;
   }
-  if (has_deleted && deleted_->key.first == key_) {
-    // The first later deletion ends the life of the key that the place can see.
-    if (const auto first = deletions.lower_bound(std::pair(key_, place_));
-        first != deletions.end() && first->key.first == key_) {
+  if (has_landmark && landmark_->key.first == key_) {
+    // The first later landmark is at most 16 changes away from the version that the place can see.
+    if (const auto first = landmarks.lower_bound(std::pair(key_, place_));
+        first != landmarks.end() && first->key.first == key_) {
       version_ = &first->value;
       next_change_ = first->key.second;
     }
-    deleted_ = deletions.lower_bound(std::pair(key_, kLastPlace));
-    steps_ += 2;
+    landmark_ = landmarks.lower_bound(std::pair(key_, kLastPlace));
+    steps_ += 2 * WorkOfKey(key_);
   }
-  for (; version_ != nullptr && version_->place() >= place_ && steps_ < max_steps_; ++steps_) {
+  for (; version_ != nullptr && version_->place() >= place_; ++steps_) {
     next_change_ = version_->place();
     const Change* change = keyspace_.changes().Find(*next_change_);
     KVORUM_CHECK(change != nullptr, "a read at revision {} needs the trimmed revision {}",
                  place_.revision, next_change_->revision);
     version_ = change->before ? &change->before : nullptr;
   }
-  return steps_ < max_steps_;
+  return true;
 }
 
 }  // namespace kvorum::tenants

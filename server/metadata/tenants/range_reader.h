@@ -30,22 +30,19 @@ class RangeReader {
   const KeyVersion* version() const { return version_; }
   // Returns the place of the key's first change at or after the place, if it has one.
   std::optional<Place> next_change() const { return next_change_; }
-  // Counts the keys and changes that were examined so far.
+  // Returns the work so far, in the units of work.h.
   int64_t steps() const { return steps_; }
-  // Makes Next return false at that many steps, even in the middle of a key.
-  void set_max_steps(int64_t steps) { max_steps_ = steps; }
 
  private:
   const Keyspace& keyspace_;
   const KeyRange range_;
   const Place place_;
   Keyspace::Keys::const_iterator live_;
-  Keyspace::Deletions::const_iterator deleted_;
+  Keyspace::Landmarks::const_iterator landmark_;
   std::string_view key_;
   const KeyVersion* version_ = nullptr;
   std::optional<Place> next_change_;
   int64_t steps_ = 0;
-  int64_t max_steps_ = INT64_MAX;
 };
 
 }  // namespace kvorum::tenants

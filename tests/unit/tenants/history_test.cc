@@ -11,6 +11,7 @@
 #include "server/etcd/front/range_scan.h"
 #include "server/etcd/front/watch_events.h"
 #include "server/metadata/restored_image.h"
+#include "server/metadata/tenants/range_reader.h"
 #include "tests/unit/tenants/tenant_world.h"
 
 namespace kvorum::tenants {
@@ -169,7 +170,7 @@ TEST_P(HistoryTest, ReadsAndWatchesEqualTheModel) {
       ASSERT_EQ(loaded->StateHash(), world_.image().StateHash());
       const Keyspace& copy = loaded->tenants().FindByName("app")->keyspace;
       ASSERT_EQ(copy.history_bytes(), keyspace().history_bytes());
-      ASSERT_EQ(copy.deletions().size(), keyspace().deletions().size());
+      ASSERT_EQ(copy.landmarks().size(), keyspace().landmarks().size());
       world_.GoOnFrom(loaded);
       keyspace().keys().CheckStructure();
       keyspace().changes().CheckStructure();
@@ -191,6 +192,20 @@ TEST_P(HistoryTest, ABackupHasTheKeysAndLeasesButNoChanges) {
   EXPECT_EQ(copy.bytes(), keyspace().bytes());
   EXPECT_EQ(copy.leases().size(), keyspace().leases().size());
   EXPECT_FALSE(keyspace().changes().empty());
+}
+
+TEST_P(HistoryTest, APastReadOfAHotKeyTakesFewSteps) {
+  for (int i = 2; i <= 2'000; ++i) {
+    ASSERT_EQ(Put("hot", std::to_string(i)), v1::TENANT_ERROR_NONE);
+  }
+  world_.GoOnFrom(Reload(world_.shared_image()));
+  for (int i = 0; i < 100; ++i) {
+    const Revision revision = random_.Between(2, 2'000);
+    RangeReader reader(keyspace(), {"hot", ""}, Place::After(revision));
+    ASSERT_TRUE(reader.Next());
+    EXPECT_EQ(reader.version()->value(), std::to_string(revision));
+    EXPECT_LT(reader.steps(), 20);
+  }
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, HistoryTest, ::testing::Values(1, 2, 3));
