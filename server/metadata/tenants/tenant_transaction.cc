@@ -3,10 +3,9 @@
 #include <algorithm>
 #include <compare>
 #include <map>
-#include <optional>
+#include <set>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "server/metadata/tenants/tenant_writes.h"
 #include "server/metadata/tenants/work.h"
@@ -44,8 +43,35 @@ bool HoldsFor(const Comparison& comparison, const KeyVersion::Fields& fields,
   return std::is_lt(order) ? comparison.if_less() : comparison.if_greater();
 }
 
+// A set of keys, as disjoint intervals of their ranks in the keyspace.
+class RankSet {
+ public:
+  bool empty() const { return starts_.empty(); }
+
+  bool Contains(size_t rank) const {
+    const auto interval = starts_.upper_bound(rank);
+    return interval != starts_.end() && interval->second <= rank;
+  }
+
+  // Adds the ranks from `start` to below `end`, and returns how many of them are new.
+  size_t Add(size_t start, size_t end) {
+    size_t known = 0;
+    for (auto at = starts_.lower_bound(start); at != starts_.end() && at->second <= end;
+         at = starts_.erase(at)) {
+      known += at->first - at->second;
+      start = std::min(start, at->second);
+      end = std::max(end, at->first);
+    }
+    starts_.emplace(end, start);
+    return end - start - known;
+  }
+
+ private:
+  std::map<size_t, size_t> starts_;  // by end
+};
+
 // Comparisons and checks see the tenant as it was before the transaction. Only deletions see the
-// effects of earlier operations.
+// effects of earlier operations. No step but a comparison grows with the number of keys in a range.
 class TransactionPlanner {
  public:
   TransactionPlanner(const Tenant& tenant, bool may_grow)
@@ -73,9 +99,13 @@ class TransactionPlanner {
  private:
   // A generous bound on what an operation adds to a record beyond its keys and its value.
   static constexpr size_t kOperationBytes = 48;
+  // Further deleted keys are credited only with their overhead, which needs no walk.
+  static constexpr size_t kMaxMeasuredKeys = 2'000;
+  static constexpr size_t kBytesPerComparedKey = 1 << 10;
 
   int64_t Work() const {
-    return static_cast<int64_t>(compared_keys_ + change_count_ * kWorkOfChange) +
+    return static_cast<int64_t>(operations_ + compared_keys_ + measured_keys_ +
+                                change_count_ * kWorkOfChange) +
            WorkOfBytes(record_bytes_);
   }
 
@@ -87,6 +117,8 @@ class TransactionPlanner {
       return v1::TENANT_ERROR_TOO_MANY_COMPARED_KEYS;
     }
     decision_.outcome.add_steps(holds ? 1 : 0);
+    operations_ +=
+        transaction.comparisons_size() + transaction.success_size() + transaction.failure_size();
     for (const auto& operation : holds ? transaction.success() : transaction.failure()) {
       v1::TenantError error = v1::TENANT_ERROR_NONE;
       if (operation.has_put()) {
@@ -111,7 +143,10 @@ class TransactionPlanner {
     for (auto at = keyspace_.keys().lower_bound(range.key);
          at != keyspace_.keys().end() && range.Reaches(at->key); ++at) {
       is_empty = false;
-      if (++compared_keys_ > kMaxComparedKeys ||
+      const size_t bytes =
+          at->key.size() + std::min(at->value.value().size(), comparison.value().size());
+      compared_keys_ += 1 + bytes / kBytesPerComparedKey;
+      if (compared_keys_ > kMaxComparedKeys ||
           !HoldsFor(comparison, at->value.fields(), at->value.value())) {
         return false;
       }
@@ -125,7 +160,10 @@ class TransactionPlanner {
       return v1::TENANT_ERROR_LEASE_NOT_FOUND;
     }
     const std::string_view key = put.key();
-    const KeyVersion* live = RemainingKeys().Find(key);
+    const KeyVersion* live = keyspace_.keys().Find(key);
+    if (live != nullptr && !deleted_.empty() && deleted_.Contains(keyspace_.keys().Rank(key))) {
+      live = nullptr;
+    }
     if ((put.keeps_value() || put.keeps_lease()) && live == nullptr) {
       return v1::TENANT_ERROR_KEY_NOT_FOUND;
     }
@@ -141,7 +179,7 @@ class TransactionPlanner {
     growth_ += static_cast<int64_t>(key.size() + value.size()) + KeyVersion::kOverheadBytes -
                (live == nullptr ? 0 : live->charged_bytes());
     ++change_count_;
-    put_keys_.push_back(key);
+    put_keys_.insert(key);
     auto& operation = *decision_.record.mutable_tenant_revision()->add_operations();
     operation.mutable_key()->assign(key);
     operation.mutable_value()->assign(value);
@@ -151,19 +189,20 @@ class TransactionPlanner {
 
   v1::TenantError Delete(const v1::TenantTransaction::Deletion& deletion) {
     const KeyRange range{deletion.key(), deletion.range_end()};
-    if (std::ranges::any_of(put_keys_, [&](std::string_view key) { return range.Contains(key); })) {
+    if (const auto put = put_keys_.lower_bound(range.key);
+        put != put_keys_.end() && range.Reaches(*put)) {
       return v1::TENANT_ERROR_DUPLICATE_KEY;
     }
-    const Keyspace::Keys& keys = RemainingKeys();
-    for (auto at = keys.lower_bound(range.key); at != keys.end() && range.Reaches(at->key); ++at) {
-      if (++change_count_ > kMaxChangesPerRevision) {
-        return v1::TENANT_ERROR_TOO_MANY_CHANGES;
-      }
-      growth_ -= at->value.charged_bytes();
-      last_deleted_.push_back(at->key);
+    size_t count = keyspace_.Count(range);
+    if (count > 0) {
+      const size_t first = keyspace_.keys().Rank(range.key);
+      CreditBytes(range.key, first, first + count);
+      count = deleted_.Add(first, first + count);
     }
-    decision_.outcome.add_steps(static_cast<int32_t>(last_deleted_.size()));
-    if (!last_deleted_.empty()) {
+    change_count_ += count;
+    growth_ -= static_cast<int64_t>(count) * KeyVersion::kOverheadBytes;
+    decision_.outcome.add_steps(static_cast<int32_t>(count));
+    if (count > 0) {
       record_bytes_ += range.key.size() + range.end.size() + kOperationBytes;
       auto& operation = *decision_.record.mutable_tenant_revision()->add_operations();
       operation.set_key(deletion.key());
@@ -173,15 +212,14 @@ class TransactionPlanner {
     return v1::TENANT_ERROR_NONE;
   }
 
-  // Returns the keys that earlier deletions have left. The last deletion never needs the copy.
-  const Keyspace::Keys& RemainingKeys() {
-    for (const std::string_view key : std::exchange(last_deleted_, {})) {
-      if (!remaining_.has_value()) {
-        remaining_ = keyspace_.keys();
+  // Subtracts the keys and values from `first_key` on, which have the ranks from `rank` to `end`.
+  void CreditBytes(std::string_view first_key, size_t rank, size_t end) {
+    for (auto at = keyspace_.keys().lower_bound(first_key);
+         rank < end && measured_keys_ < kMaxMeasuredKeys; ++at, ++rank, ++measured_keys_) {
+      if (!deleted_.Contains(rank)) {
+        growth_ -= at->value.charged_bytes() - KeyVersion::kOverheadBytes;
       }
-      remaining_->Erase(key);
     }
-    return remaining_.has_value() ? *remaining_ : keyspace_.keys();
   }
 
   v1::TenantError CheckLimits() const {
@@ -207,13 +245,14 @@ class TransactionPlanner {
   const Keyspace& keyspace_;
   const bool may_grow_;
   WriteDecision decision_;
+  size_t operations_ = 0;
   size_t compared_keys_ = 0;
+  size_t measured_keys_ = 0;
   size_t change_count_ = 0;
   size_t record_bytes_ = kOperationBytes;
   int64_t growth_ = 0;
-  std::vector<std::string_view> put_keys_;
-  std::vector<std::string_view> last_deleted_;  // not yet erased from `remaining_`
-  std::optional<Keyspace::Keys> remaining_;
+  std::set<std::string_view> put_keys_;
+  RankSet deleted_;
   std::map<LeaseId, size_t> attached_;  // the number of keys that each lease gains
 };
 

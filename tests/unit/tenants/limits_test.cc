@@ -100,6 +100,22 @@ TEST_F(TenantLimitsTest, ADeletionMustNotCoverAnEarlierPut) {
   EXPECT_EQ(keyspace().revision(), 1);
 }
 
+TEST_F(TenantLimitsTest, OverlappingDeletionsCountEachKeyOnce) {
+  Fill(10);
+  v1::TenantWrite write;
+  AddDeletion(write, "k000002", "k000005");
+  AddDeletion(write, "k000007", "");
+  AddDeletion(write, "k000003", "k000004");
+  AddDeletion(write, "k000001", "k000009");
+  AddPut(write, "k000004", "again");
+  const WriteDecision decision = DecideTransaction(tenant(), write.transaction(), {});
+  const auto& steps = decision.outcome.steps();
+  EXPECT_EQ(std::vector(steps.begin(), steps.end()), (std::vector{1, 3, 1, 0, 4}));
+  ASSERT_EQ(Write(write), v1::TENANT_ERROR_NONE);
+  EXPECT_EQ(keyspace().keys().size(), 3U);
+  EXPECT_EQ(keyspace().keys().Find(std::string_view("k000004"))->fields().version, 1);
+}
+
 TEST_F(TenantLimitsTest, LeasesAreLimited) {
   Limit(0, 0, 1);
   EXPECT_EQ(GrantLease(1), v1::TENANT_ERROR_NONE);
