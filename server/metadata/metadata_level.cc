@@ -28,6 +28,10 @@ bool NeedsTenantIsolationLevel(const v1::MetadataRecord& record) {
              record.config().name() == kSuspectPartitions;
     case v1::MetadataRecord::kLockNumber:
       return record.lock_number().longest_ttl_ms() != 0;
+    case v1::MetadataRecord::kTenantRevision:
+      return record.tenant_revision().remaining() > 0;
+    case v1::MetadataRecord::kTenantCompaction:
+      return record.tenant_compaction().max_drops() > 0;
     default:
       return false;
   }
@@ -40,6 +44,10 @@ int32_t LevelOfConfigs(const ConfigsImage& configs) {
     }
   }
   return kMinMetadataLevel;
+}
+
+int32_t LevelOfTenants(const TenantsImage& tenants) {
+  return tenants.HasUnfinishedSlices() ? kTenantIsolationLevel : LevelOfFirst(tenants);
 }
 
 }  // namespace
@@ -77,6 +85,7 @@ int32_t MetadataLevelInUse(const MetadataImage& image) {
       // A downgrade drops the longest time to live.
       [](const SessionsImage& /*sessions*/) { return int32_t{kMinMetadataLevel}; },
       [](const ConfigsImage& configs) { return LevelOfConfigs(configs); },
+      [](const TenantsImage& tenants) { return LevelOfTenants(tenants); },
   };
   return std::apply([&](const auto&... images) { return std::max({level_of(*images)...}); },
                     image.images());

@@ -10,7 +10,6 @@
 #include "server/metadata/metadata_delta.h"
 #include "server/metadata/record_parser.h"
 #include "server/metadata/record_visit.h"
-#include "server/metadata/tenants/keyspace.h"
 #include "server/metadata/tenants/tenant_outcome.h"
 #include "server/node/ports.h"
 
@@ -53,7 +52,8 @@ bool CommitApplier::Apply(const std::vector<RecordBatch>& batches, const Metadat
   // Let go of first: what nobody else holds is changed in place instead of copied.
   MetadataDelta delta(*std::exchange(image_, nullptr), planned);
   RecordParser parser;
-  const int64_t pause_at = delta.tenant_changes() + tenants::kMaxChangesPerRevision;
+  constexpr int64_t kTenantChangesPerTurn = 4'000;
+  const int64_t pause_at = delta.tenant_changes() + kTenantChangesPerTurn;
   for (const RecordBatch& batch : batches) {
     KVORUM_CHECK(batch.base_offset == provenance.end_offset, "batch at {} after {}",
                  batch.base_offset, provenance.end_offset);

@@ -16,7 +16,7 @@ TenantDuty::TenantDuty(const ControllerConfig& config, uint64_t generation, Plan
       generation_(generation),
       plan_(plan),
       replies_(replies),
-      leases_(plan, generation),
+      leases_(plan, generation, config.tenant_slice),
       upkeep_(plan, generation, config.tenant_slice) {}
 
 void TenantDuty::Start(TimePoint now) {
@@ -54,7 +54,8 @@ void TenantDuty::HandleWrites(Now now, const v1::ForwardWritesRequest& request,
 
 void TenantDuty::ExecuteBatch(Now now, const v1::ForwardWritesRequest& request, Sender& sender,
                               v1::ForwardWritesResponse& response) {
-  const bool may_grow = plan_.log().CheckGrowth().ok();
+  tenants::WriteRules rules{.has_disk = plan_.log().CheckGrowth().ok(),
+                            .slice = tenants::SliceAtLevel(*plan_.latest(), config_.tenant_slice)};
   std::map<TenantId, std::vector<int>> by_tenant;
   for (int i = 0; i < request.writes_size(); ++i) {
     by_tenant[request.writes(i).tenant_id()].push_back(i);
@@ -67,18 +68,27 @@ void TenantDuty::ExecuteBatch(Now now, const v1::ForwardWritesRequest& request, 
     at = at == by_tenant.end() ? by_tenant.begin() : at;
     sender.last_tenant = at->first;
     const int64_t end = std::max<int64_t>(total - of_tenant, 0);
-    for (auto index = at->second.begin(); index != at->second.end() && total > end; ++index) {
-      total -= ExecuteWrite(now, request, *index, may_grow, response);
+    for (const int index : at->second) {
+      if (total <= end || MustWait(request.writes(index))) {
+        break;
+      }
+      total -= ExecuteWrite(now, request, index, rules, response);
     }
   }
 }
 
+bool TenantDuty::MustWait(const v1::TenantWrite& write) const {
+  const tenants::Tenant* tenant = plan_.latest()->tenants().Find(write.tenant_id());
+  return tenant != nullptr && tenant->Serves(generation_) && tenant->open.has_value();
+}
+
 int64_t TenantDuty::ExecuteWrite(Now now, const v1::ForwardWritesRequest& request, int index,
-                                 bool may_grow, v1::ForwardWritesResponse& response) {
+                                 const tenants::WriteRules& rules,
+                                 v1::ForwardWritesResponse& response) {
   constexpr int64_t kWorkOfWrite = 4;
   const v1::TenantWrite& write = request.writes(index);
   tenants::WriteDecision decision =
-      tenants::DecideWrite(*plan_.latest(), generation_, may_grow, write);
+      tenants::DecideWrite(*plan_.latest(), generation_, rules, write);
   decision.outcome.set_process(request.process());
   decision.outcome.set_batch(request.batch());
   decision.outcome.set_index(index);
@@ -98,7 +108,7 @@ int64_t TenantDuty::ExecuteWrite(Now now, const v1::ForwardWritesRequest& reques
   records[0] = std::move(decision.record);
   records[1] = MakeTenantOutcomeRecord(std::move(decision.outcome));
   plan_.AppendBatch(now, std::move(records));
-  upkeep_.Note(now.now + TenantUpkeep::kVisitInterval, write.tenant_id());
+  upkeep_.NoteWrite(now.now, write.tenant_id());
   return kWorkOfWrite + decision.work;
 }
 
@@ -133,8 +143,7 @@ void TenantDuty::BeforeAppend(Now now, const CommandRequest& /*command*/,
 
 void TenantDuty::HandleTimer(Now now) {
   upkeep_.HandleTimer(now);
-  leases_.HandleTimer(
-      now, [&](TenantId id) { upkeep_.Note(now.now + TenantUpkeep::kVisitInterval, id); });
+  leases_.HandleTimer(now, [&](TenantId id) { upkeep_.NoteWrite(now.now, id); });
 }
 
 TimePoint TenantDuty::NextDeadline() const {

@@ -12,6 +12,7 @@
 #include "server/controller/tenants/tenant_upkeep.h"
 #include "server/leader/leader_duty.h"
 #include "server/leader/plan.h"
+#include "server/metadata/tenants/tenant_writes.h"
 
 namespace kvorum::controller {
 
@@ -51,9 +52,11 @@ class TenantDuty final : public LeaderDuty {
 
   void ExecuteBatch(Now now, const v1::ForwardWritesRequest& request, Sender& sender,
                     v1::ForwardWritesResponse& response);
+  // Returns true if the write cannot be decided yet.
+  bool MustWait(const v1::TenantWrite& write) const;
   // Returns the work that the write has cost.
-  int64_t ExecuteWrite(Now now, const v1::ForwardWritesRequest& request, int index, bool may_grow,
-                       v1::ForwardWritesResponse& response);
+  int64_t ExecuteWrite(Now now, const v1::ForwardWritesRequest& request, int index,
+                       const tenants::WriteRules& rules, v1::ForwardWritesResponse& response);
 
   const ControllerConfig& config_;
   const uint64_t generation_;

@@ -6,12 +6,15 @@
 #include "server/base/background_free.h"
 #include "server/base/mutants.h"
 #include "server/metadata/tenants/tenant_writes.h"
+#include "server/metadata/tenants/work.h"
 
 namespace kvorum::controller {
 namespace {
 
 constexpr int kLeaseDeadlinesPerTurn = 5'000;
 constexpr int kLeaseEndsPerTurn = 500;
+// A lease cannot end while its tenant has an open revision.
+constexpr Duration kExpiryPause = std::chrono::milliseconds(100);
 
 }  // namespace
 
@@ -37,7 +40,7 @@ v1::LeaseAnswer TenantLeases::Answer(TimePoint now, const v1::LeaseQuery& query,
   answer.set_error(check_access(*plan_.latest()));
   const tenants::Lease* lease = nullptr;
   if (answer.error() == v1::TENANT_ERROR_NONE) {
-    lease = tenant->keyspace.leases().Find(query.lease_id());
+    lease = tenant->FindLiveLease(query.lease_id());
     answer.set_error(lease == nullptr ? v1::TENANT_ERROR_LEASE_NOT_FOUND : v1::TENANT_ERROR_NONE);
   }
   // The grant can be committed before the binding is, or before the end of its import.
@@ -80,8 +83,9 @@ void TenantLeases::HandleTimer(Now now, const std::function<void(TenantId)>& on_
     Sweep(now.now);
     return;
   }
-  int64_t changes = 0;
-  for (int i = 0; i < kLeaseEndsPerTurn && changes < tenants::kMaxChangesPerRevision; ++i) {
+  const int32_t slice = tenants::SliceAtLevel(*plan_.latest(), slice_);
+  int64_t budget = slice_ * tenants::kWorkOfChange;
+  for (int i = 0; i < kLeaseEndsPerTurn && budget > 0; ++i) {
     const std::optional<Key> due = expiries_.FirstDue(now.now);
     if (!due.has_value()) {
       return;
@@ -94,8 +98,10 @@ void TenantLeases::HandleTimer(Now now, const std::function<void(TenantId)>& on_
     // The jump comes first, because a revision before it could repeat one of the lost history.
     if (!tenant->Serves(generation_)) {
       Extend(now.now, due->first, due->second, tenants::kMinLeaseSeconds);
-    } else if (auto end = tenants::DecideLeaseEnd(*tenant, due->second); end.has_record()) {
-      changes += end.work;
+    } else if (tenant->open.has_value()) {
+      expiries_.Set(*due, now.now + kExpiryPause);
+    } else if (auto end = tenants::DecideLeaseEnd(*tenant, due->second, slice); end.has_record()) {
+      budget -= end.work;
       plan_.AppendBatch(now, {std::move(end.record)});
       on_written(due->first);
     }

@@ -18,7 +18,8 @@ namespace kvorum::controller {
 // loop thread only.
 class TenantLeases {
  public:
-  TenantLeases(Plan& plan, uint64_t generation) : plan_(plan), generation_(generation) {}
+  TenantLeases(Plan& plan, uint64_t generation, int32_t slice)
+      : plan_(plan), generation_(generation), slice_(slice) {}
 
   // Gives all leases of the tenant their full time, in slices over the next turns.
   void Restart(TenantId tenant) { sweeps_[tenant] = std::nullopt; }
@@ -41,6 +42,7 @@ class TenantLeases {
 
   Plan& plan_;
   const uint64_t generation_;
+  const int32_t slice_;
   Deadlines<Key> expiries_;  // can include leases that a deletion or an import has removed
   std::map<TenantId, std::optional<tenants::LeaseId>> sweeps_;  // the last lease that was visited
 };

@@ -1,10 +1,11 @@
 #include "server/controller/tenants/tenant_upkeep.h"
 
 #include <algorithm>
-#include <limits>
 
 #include "server/base/mutants.h"
 #include "server/metadata/tenants/tenant_credentials.h"
+#include "server/metadata/tenants/tenant_writes.h"
+#include "server/metadata/tenants/work.h"
 
 namespace kvorum::controller {
 
@@ -18,13 +19,24 @@ void TenantUpkeep::Note(TimePoint due, TenantId id) {
   }
 }
 
+void TenantUpkeep::NoteWrite(TimePoint now, TenantId id) {
+  const Tenant* tenant = plan_.latest()->tenants().Find(id);
+  Note(tenant != nullptr && tenant->open.has_value() ? now : now + kVisitInterval, id);
+}
+
 void TenantUpkeep::Clear() {
+  appended_end_ = Offset(0);
   visits_ = {};
   ages_.clear();
 }
 
 void TenantUpkeep::HandleTimer(Now now) {
-  while (const std::optional<TenantId> id = visits_.FirstDue(now.now)) {
+  constexpr int64_t kChangesPerRecord = 8;  // the cost of a record that changes nothing
+  for (int64_t budget = IsAwaitingCommit() ? 0 : slice_; budget > 0;) {
+    const std::optional<TenantId> id = visits_.FirstDue(now.now);
+    if (!id.has_value()) {
+      return;
+    }
     visits_.Remove(*id);
     const Tenant* tenant = plan_.latest()->tenants().Find(*id);
     if (tenant == nullptr) {
@@ -33,11 +45,13 @@ void TenantUpkeep::HandleTimer(Now now) {
     }
     Ages& ages = ages_[*id];
     if (std::optional<v1::MetadataRecord> record = Visit(now, *tenant, ages)) {
+      const int64_t before = plan_.latest()->tenants().applied_changes;
       plan_.AppendBatch(now, {*std::move(record)});
-      visits_.Set(*id, now.now + std::chrono::milliseconds(1));
-      return;
-    }
-    if (!ages.young.empty() || IsHeldUntilResume(*plan_.latest(), *tenant->settings, generation_)) {
+      budget -= kChangesPerRecord + plan_.latest()->tenants().applied_changes - before;
+      appended_end_ = plan_.latest()->provenance().end_offset;
+      // The delay puts the tenant behind the others that are due.
+      visits_.Set(*id, now.now + std::chrono::microseconds(1));
+    } else if (!ages.young.empty() || IsHeldUntilResume(*plan_.latest(), *tenant->settings, generation_)) {
       visits_.Set(*id, now.now + kVisitInterval);
     }
   }
@@ -68,45 +82,70 @@ std::optional<v1::MetadataRecord> TenantUpkeep::Visit(Now now, const Tenant& ten
        ages.young.pop_front()) {
     ages.old = ages.young.front().second;
   }
-  v1::TenantCompactionRecord& bounds = *record.mutable_tenant_compaction();
-  bounds.set_tenant_id(tenant.id());
-  bounds.set_compacted(keyspace.compacted());
-  bounds.set_trimmed(keyspace.trimmed());
-  // The limit applies to the changes from `compacted` on. They are the whole history only after the
-  // trim, so compaction waits for it.
-  if (keyspace.trimmed() < keyspace.compacted()) {
-    Revision limit = std::min(keyspace.compacted(), ages.old);
-    KVORUM_MUTANT(TrimsAtOnce, limit = keyspace.compacted());
-    KVORUM_MUTANT(CompactedHistoryCounts,
-                  if (keyspace.history_bytes() > tenant.settings->max_history_bytes())
-                      bounds.set_compacted(keyspace.revision()));
-    bounds.set_trimmed(EndOfSlice(keyspace, limit, std::numeric_limits<int64_t>::max()));
-    return bounds.trimmed() > keyspace.trimmed() ? std::optional(record) : std::nullopt;
+  if (tenant.open.has_value()) {
+    *record.mutable_tenant_revision() = tenant.open->NextSlice(slice_);
+    return record;
   }
+  return ages.old < 0 ? std::nullopt : Shorten(tenant, ages);
+}
+
+std::optional<v1::MetadataRecord> TenantUpkeep::Shorten(const Tenant& tenant, Ages& ages) const {
+  const Keyspace& keyspace = tenant.keyspace;
   const int64_t limit = tenant.settings->max_history_bytes();
   const int64_t excess = keyspace.history_bytes() - (limit - limit / 10);
   ages.is_cutting = keyspace.history_bytes() > limit || (ages.is_cutting && excess > 0);
-  if (ages.is_cutting) {
-    bounds.set_compacted(EndOfSlice(keyspace, keyspace.revision(), excess));
+  Revision first_young = std::min(ages.old + 1, keyspace.revision());
+  KVORUM_MUTANT(TrimsAtOnce, first_young = keyspace.revision());
+  v1::MetadataRecord record;
+  v1::TenantCompactionRecord& bounds = *record.mutable_tenant_compaction() =
+      Trim(keyspace, first_young, ages.is_cutting ? excess : 0);
+  bounds.set_tenant_id(tenant.id());
+  if (bounds.trimmed() > keyspace.trimmed() || bounds.max_drops() > 0) {
+    return record;
   }
-  return bounds.compacted() > keyspace.compacted() ? std::optional(record) : std::nullopt;
+  // The newest revision cannot be compacted, and it may hold all the values that it has deleted.
+  if (keyspace.history_bytes() > limit && ages.old == keyspace.revision()) {
+    v1::TenantRecord& raised = *record.mutable_tenant() = tenant.ToRecord();
+    raised.set_revision(keyspace.revision() + 1);
+    raised.set_change("raise the revision to release deleted values");
+    return record;
+  }
+  return std::nullopt;
 }
 
-Revision TenantUpkeep::EndOfSlice(const Keyspace& keyspace, Revision limit, int64_t bytes) const {
-  int32_t count = 0;
-  Revision previous = 0;
+v1::TenantCompactionRecord TenantUpkeep::Trim(const Keyspace& keyspace, Revision first_young,
+                                              int64_t excess) const {
+  const bool may_divide = tenants::SliceAtLevel(*plan_.latest(), slice_) > 0;
+  Revision first_kept = first_young;
+  Revision last_dropped = -1;
+  bool is_divided = keyspace.is_trimming();
+  int32_t drops = 0;
+  int64_t work = 0;
   for (const auto& [place, change] : keyspace.changes()) {
-    if (place.revision >= limit) {
+    if (place.revision != last_dropped && place.revision >= keyspace.trimmed()) {
+      if (place.revision >= first_young || work >= slice_ ||
+          (place.revision >= keyspace.compacted() && excess <= 0)) {
+        first_kept = std::min(first_young, place.revision);
+        break;
+      }
+    } else if (may_divide && work >= 2 * int64_t{slice_}) {
+      first_kept = last_dropped + 1;
+      is_divided = true;
       break;
     }
-    if (place.revision != previous && (count >= slice_ || bytes <= 0)) {
-      return place.revision;
-    }
-    previous = place.revision;
-    ++count;
-    bytes -= tenants::Change::kOverheadBytes + change.before.charged_bytes();
+    last_dropped = place.revision;
+    ++drops;
+    work += tenants::WorkOfKey(change.key());
+    bool counts = true;
+    KVORUM_MUTANT(CompactedHistoryCounts, counts = place.revision >= keyspace.compacted());
+    excess -= counts ? tenants::Change::kOverheadBytes + change.before.charged_bytes() : 0;
   }
-  return limit;
+  v1::TenantCompactionRecord bounds;
+  bounds.set_compacted(drops > 0 ? std::max(keyspace.compacted(), last_dropped + 1)
+                                 : keyspace.compacted());
+  bounds.set_trimmed(std::max(keyspace.trimmed(), std::min(first_kept, bounds.compacted())));
+  bounds.set_max_drops(is_divided ? drops : 0);
+  return bounds;
 }
 
 std::optional<v1::MetadataRecord> TenantUpkeep::Empty(const Tenant& tenant) const {

@@ -14,7 +14,7 @@
 namespace kvorum::controller {
 
 // Does the work that would otherwise need an operator: it jumps the revision after a restore,
-// compacts a history at its limit, trims compacted changes, and empties tenants that do not serve.
+// continues open revisions, compacts and trims histories, and empties tenants that do not serve.
 // It visits only the tenants that were written recently. Owned by TenantDuty; loop thread only.
 class TenantUpkeep {
  public:
@@ -22,17 +22,20 @@ class TenantUpkeep {
   static constexpr Duration kTrimDelay = std::chrono::seconds(5);
   static constexpr Duration kVisitInterval = std::chrono::milliseconds(250);
 
-  // One record drops about `slice` changes.
+  // One record applies or drops about `slice` changes.
   TenantUpkeep(Plan& plan, uint64_t generation, int32_t slice)
       : plan_(plan), generation_(generation), slice_(slice) {}
 
   // Schedules a visit of the tenant, unless one is scheduled.
   void Note(TimePoint due, TenantId id);
+  // Schedules the visit that a write of the tenant needs.
+  void NoteWrite(TimePoint now, TenantId id);
   void Clear();
 
-  // Visits the tenants that are due, but appends at most one record.
+  // Visits the tenants that are due, until it has appended about one slice. The next slice waits
+  // for its commit, because other tenants' writes queue behind it on every controller.
   void HandleTimer(Now now);
-  TimePoint NextDeadline() const { return visits_.Next(); }
+  TimePoint NextDeadline() const { return IsAwaitingCommit() ? kNever : visits_.Next(); }
 
  private:
   struct Ages {
@@ -43,14 +46,18 @@ class TenantUpkeep {
 
   std::optional<v1::MetadataRecord> Visit(Now now, const tenants::Tenant& tenant, Ages& ages) const;
   std::optional<v1::MetadataRecord> Empty(const tenants::Tenant& tenant) const;
-  // Returns the revision up to which one slice of the history can be dropped. The slice ends at
-  // `limit`, or once it has `bytes`.
-  tenants::Revision EndOfSlice(const tenants::Keyspace& keyspace, tenants::Revision limit,
-                               int64_t bytes) const;
+  bool IsAwaitingCommit() const { return plan_.committed_end() < appended_end_; }
+  // Returns the record that makes the tenant's history smaller, if it should and can be.
+  std::optional<v1::MetadataRecord> Shorten(const tenants::Tenant& tenant, Ages& ages) const;
+  // Returns the bounds after one slice of the history is dropped. It drops compacted changes and
+  // `excess` bytes, but none from the revision `first_young` on.
+  v1::TenantCompactionRecord Trim(const tenants::Keyspace& keyspace, tenants::Revision first_young,
+                                  int64_t excess) const;
 
   Plan& plan_;
   const uint64_t generation_;
   const int32_t slice_;
+  Offset appended_end_;
   Deadlines<TenantId> visits_;
   std::map<TenantId, Ages> ages_;
 };

@@ -152,12 +152,13 @@ void Front::OnFacts(std::vector<Fact> facts) {
   }
   if (member.view.tenants != before.tenants) {
     context_->watches.OnImage(*member.view.tenants);
+    context_->writes.OnImage(*member.view.tenants);
   }
   context_->reads.OnApplied(member.view.provenance.end_offset);
   context_->leases.OnApplied(member.view.provenance.end_offset);
   for (Fact& fact : facts) {
     if (auto* write = std::get_if<WriteFinished>(&fact)) {
-      context_->writes.OnFinished(std::move(*write));
+      context_->writes.OnFinished(std::move(*write), *member.view.tenants);
     } else if (const auto* barrier = std::get_if<BarrierFinished>(&fact)) {
       OnBarrier(*barrier);
     }
@@ -182,6 +183,9 @@ void Front::Tick() {
   if (const bool is_stale = context_->member.freshness.is_stale(now);
       !std::exchange(was_stale_, is_stale) && is_stale) {
     VisitCalls(*context_, [now](FrontCall& call) { call.Review(now); });
+  }
+  if (was_stale_) {
+    context_->writes.FailHeld();
   }
   VisitCalls(*context_, [now](FrontCall& call) { call.OnTick(now); });
   context_->reads.OnApplied(context_->member.view.provenance.end_offset);

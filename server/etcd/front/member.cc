@@ -61,16 +61,18 @@ absl::Status ToStatus(v1::TenantError error) {
       return ToStatus(Error::kDuplicateKey);
     case v1::TENANT_ERROR_TOO_MANY_CHANGES:
       return absl::InvalidArgumentError(
-          fmt::format("kvorum: one request can change at most {} keys; delete smaller ranges",
-                      tenants::kMaxChangesPerRevision));
+          fmt::format("kvorum: below metadata level 12, one request can change at most {} keys; "
+                      "raise the level, or delete smaller ranges",
+                      tenants::kMaxChangesPerRecord));
     case v1::TENANT_ERROR_TOO_MANY_COMPARED_KEYS:
       return absl::InvalidArgumentError(
           fmt::format("kvorum: one transaction can compare at most {} keys; use smaller ranges",
                       tenants::kMaxComparedKeys));
     case v1::TENANT_ERROR_LEASE_FULL:
       return absl::FailedPreconditionError(
-          fmt::format("kvorum: a lease can hold at most {} keys; use another lease",
-                      tenants::kMaxChangesPerRevision));
+          fmt::format("kvorum: below metadata level 12, a lease can hold at most {} keys; raise "
+                      "the level, or use another lease",
+                      tenants::kMaxChangesPerRecord));
     case v1::TENANT_ERROR_TOO_MANY_LEASES:
       return absl::ResourceExhaustedError(
           "kvorum: the tenant or the cluster has reached its limit of leases; revoke some, or run "

@@ -67,7 +67,7 @@ class TxnCall final : public FrontCall {
   }
 
   void Decide(int64_t& budget) {
-    tenants::WriteDecision decision = tenants::DecideTransaction(tenant(), *read_, true);
+    tenants::WriteDecision decision = tenants::DecideTransaction(tenant(), *read_, {});
     read_.reset();
     budget -= decision.work;
     if (decision.error == v1::TENANT_ERROR_NONE) {

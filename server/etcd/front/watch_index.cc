@@ -73,8 +73,7 @@ void WatchIndex::Follow(const tenants::Keyspace& keyspace, OfTenant& idle) {
   const tenants::Keyspace::Changes& changes = keyspace.changes();
   bool has_gap = keyspace.trimmed() > first.revision;
   KVORUM_MUTANT(GapMarksNoWatch, has_gap = false);
-  if (has_gap ||
-      changes.size() - changes.Rank(first) > size_t{2} * tenants::kMaxChangesPerRevision) {
+  if (has_gap || changes.size() - changes.Rank(first) > 100'000) {
     while (!idle.by_prefix.empty()) {
       Mark(idle.by_prefix.begin(), first.revision, idle);
     }

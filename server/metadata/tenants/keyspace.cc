@@ -1,9 +1,11 @@
 #include "server/metadata/tenants/keyspace.h"
 
 #include <algorithm>
+#include <limits>
 #include <optional>
 
 #include "server/base/check.h"
+#include "server/metadata/tenants/work.h"
 
 namespace kvorum::tenants {
 namespace {
@@ -34,32 +36,73 @@ size_t Keyspace::Count(const KeyRange& range) const {
   return end - std::min(end, keys_.Rank(range.key));
 }
 
-void Keyspace::Apply(const v1::TenantRevisionRecord& record, const Keyspace* twin) {
-  Place place = Place::After(revision_);
-  for (const v1::TenantRevisionRecord::Operation& operation : record.operations()) {
-    if (!operation.is_deletion()) {
-      Put(operation, place, twin);
-      ++place.index;
-      continue;
-    }
+void Keyspace::Apply(const v1::TenantRevisionRecord& record, int32_t remaining,
+                     RevisionProgress& progress, const Keyspace* twin) {
+  const auto is_paused = [&] {
+    return remaining > 0 && progress.changes >= record.change_count() - remaining;
+  };
+  const auto next_place = [&] { return Place{revision_ + 1, progress.changes++}; };
+  for (; progress.operation < record.operations_size(); ++progress.operation) {
+    const v1::TenantRevisionRecord::Operation& operation = record.operations(progress.operation);
     const KeyRange range{operation.key(), operation.range_end()};
-    for (size_t count = Count(range); count > 0; --count, ++place.index) {
-      Delete(KeyVersion(keys_.lower_bound(range.key)->value), place);
+    for (size_t count = operation.is_deletion() ? Count(range) : 1; count > 0; --count) {
+      if (is_paused()) {
+        return;
+      }
+      if (operation.is_deletion()) {
+        Delete(KeyVersion(keys_.lower_bound(range.key)->value), next_place());
+      } else {
+        Put(operation, next_place(), twin);
+      }
     }
   }
   if (const LeaseId id = record.ended_lease(); id != 0) {
     const Lease* lease = leases_.Find(id);
     KVORUM_CHECK(lease != nullptr, "the unknown lease {} ends", id);
-    for (; !lease->keys.empty(); lease = leases_.Find(id), ++place.index) {
-      Delete(KeyVersion(lease->keys.front().value), place);
+    for (; !lease->keys.empty(); lease = leases_.Find(id)) {
+      if (is_paused()) {
+        return;
+      }
+      Delete(KeyVersion(lease->keys.front().value), next_place());
     }
     content_hash_ -= HashOfLease(id, lease->ttl_seconds);
     leases_.Erase(id);
   }
-  revision_ += place.index > 0 ? 1 : 0;
-  KVORUM_CHECK(place.index == record.change_count() && revision_ == record.revision(),
-               "a record of revision {} with {} changes gives revision {} with {}",
-               record.revision(), record.change_count(), revision_, place.index);
+  revision_ += progress.changes > 0 ? 1 : 0;
+  KVORUM_CHECK(
+      remaining == 0 && progress.changes == record.change_count() && revision_ == record.revision(),
+      "a record of revision {} with {} changes gives revision {} with {}", record.revision(),
+      record.change_count(), revision_, progress.changes);
+}
+
+// Overlapping deletions count some keys twice here, but a slice never exceeds `slice` changes.
+int32_t Keyspace::RemainingAfterSlice(const v1::TenantRevisionRecord& record,
+                                      RevisionProgress progress, int32_t slice) const {
+  int64_t budget = slice;
+  int32_t remaining = record.change_count() - progress.changes;
+  const auto take = [&](std::string_view key) {
+    budget -= WorkOfKey(key);
+    --remaining;
+  };
+  for (int i = progress.operation; i < record.operations_size() && budget > 0; ++i) {
+    const v1::TenantRevisionRecord::Operation& operation = record.operations(i);
+    const KeyRange range{operation.key(), operation.range_end()};
+    if (range.is_single()) {
+      take(range.key);
+      continue;
+    }
+    for (auto at = keys_.lower_bound(range.key);
+         at != keys_.end() && range.Reaches(at->key) && budget > 0; ++at) {
+      take(at->key);
+    }
+  }
+  if (const Lease* lease =
+          record.ended_lease() == 0 ? nullptr : leases_.Find(record.ended_lease())) {
+    for (auto at = lease->keys.begin(); at != lease->keys.end() && budget > 0; ++at) {
+      take(at->key);
+    }
+  }
+  return std::max(remaining, 0);
 }
 
 void Keyspace::Put(const v1::TenantRevisionRecord::Operation& put, Place place,
@@ -176,15 +219,18 @@ void Keyspace::CountChange(Place place, const Change& change, int64_t sign) {
                    change.before.hash(), change.after.hash()});
 }
 
-void Keyspace::Advance(Revision revision, Revision compacted, Revision trimmed) {
+void Keyspace::Advance(Revision revision, Revision compacted, Revision trimmed, int32_t max_drops) {
   KVORUM_CHECK(revision >= revision_ && compacted >= compacted_ && trimmed >= trimmed_ &&
                    trimmed <= compacted && compacted <= revision,
                "the revisions {}, {} and {} cannot follow {}, {} and {}", revision, compacted,
                trimmed, revision_, compacted_, trimmed_);
+  if (max_drops == 0 && trimmed > trimmed_) {
+    max_drops = std::numeric_limits<int32_t>::max();
+  }
   revision_ = revision;
   compacted_ = compacted;
   trimmed_ = trimmed;
-  while (!changes_.empty() && changes_.front().key.revision < trimmed) {
+  for (; max_drops > 0 && is_trimming(); --max_drops) {
     DropOldestChange();
   }
 }

@@ -12,10 +12,6 @@
 
 namespace kvorum::tenants {
 
-// A revision changes at most this many keys, and a lease holds no more, so that replaying one
-// record cannot stall a leader until it resigns.
-inline constexpr int32_t kMaxChangesPerRevision = 50'000;
-
 // One change of one key. `before` is none for a creation, and `after` for a deletion.
 struct Change {
   // A change's cost beyond the version that it keeps.
@@ -31,6 +27,12 @@ struct Lease {
   int64_t ttl_seconds = 0;
   Offset granted_at;  // at or after the offset of its record; not part of the state
   PersistentMap<std::string_view, KeyVersion> keys;
+};
+
+// How much of a revision's record has been applied.
+struct RevisionProgress {
+  int operation = 0;  // the first that is not complete
+  int32_t changes = 0;
 };
 
 // The keys, leases and history of one tenant. Copies take O(1) and share structure. A record that
@@ -56,7 +58,7 @@ class Keyspace {
 
   const Keys& keys() const { return keys_; }
   const Leases& leases() const { return leases_; }
-  // Every change from the revision trimmed() on.
+  // Every change from the revision trimmed() on. Older ones can precede them while a trim lasts.
   const Changes& changes() const { return changes_; }
   // The versions that some of those changes have ended, by key and by the place of the change.
   // These are all deletions and every 16th overwrite of a key.
@@ -68,17 +70,26 @@ class Keyspace {
   int64_t bytes() const { return bytes_; }
   int64_t history_bytes() const { return history_bytes_; }
   bool empty() const { return keys_.empty() && leases_.empty() && changes_.empty(); }
+  bool is_trimming() const { return !changes_.empty() && changes_.front().key.revision < trimmed_; }
   uint64_t Hash() const;
 
   // Returns the number of live keys in `range`, in O(log n).
   size_t Count(const KeyRange& range) const;
 
-  // If `twin` has the same change, its version is shared instead of allocated. It can be null.
-  void Apply(const v1::TenantRevisionRecord& record, const Keyspace* twin);
+  // Continues `record` until `remaining` of its changes are left. With the last change, the
+  // revision rises. Before that, the keyspace must not be read. If `twin` has the same change, its
+  // version is shared instead of allocated. It can be null.
+  void Apply(const v1::TenantRevisionRecord& record, int32_t remaining, RevisionProgress& progress,
+             const Keyspace* twin);
+  // Returns how many changes of `record` should be left after the next slice, which has about
+  // `slice` changes of short keys, and at least one change.
+  int32_t RemainingAfterSlice(const v1::TenantRevisionRecord& record, RevisionProgress progress,
+                              int32_t slice) const;
   void Grant(const v1::TenantLeaseRecord& record, Offset offset);
   void Load(const v1::TenantContentRecord& record, Offset offset);
-  // Raises the three revisions, and drops the changes below `trimmed`.
-  void Advance(Revision revision, Revision compacted, Revision trimmed);
+  // Raises the three revisions. Drops up to `max_drops` of the changes below `trimmed`. If that is
+  // 0, it drops all of them, unless `trimmed` stays as it is.
+  void Advance(Revision revision, Revision compacted, Revision trimmed, int32_t max_drops = 0);
   // Removes up to `count` changes, keys and leases, in that order.
   void Purge(int32_t count);
   // Forgets all changes in O(1), and refuses reads of earlier revisions.

@@ -1,6 +1,10 @@
 #include "server/metadata/tenants/tenant.h"
 
 #include <algorithm>
+#include <utility>
+
+#include "server/base/check.h"
+#include "server/base/mutants.h"
 
 namespace kvorum::tenants {
 
@@ -11,6 +15,58 @@ const v1::TenantBinding* Tenant::FindBinding(std::string_view principal) const {
     }
   }
   return nullptr;
+}
+
+v1::TenantRevisionRecord OpenRevision::NextSlice(int32_t slice) const {
+  v1::TenantRevisionRecord next;
+  next.set_tenant_id(record->tenant_id());
+  next.set_revision(record->revision());
+  next.set_change_count(record->change_count());
+  next.set_remaining(working.RemainingAfterSlice(*record, progress, slice));
+  return next;
+}
+
+v1::TenantRevisionRecord OpenRevision::ToRecord() const {
+  v1::TenantRevisionRecord opening = *record;
+  opening.set_remaining(record->change_count() - progress.changes);
+  return opening;
+}
+
+const Lease* Tenant::FindLiveLease(LeaseId id) const {
+  bool is_ending = open.has_value() && open->record->ended_lease() == id;
+  KVORUM_MUTANT(EndingLeaseRenewed, is_ending = false);
+  return is_ending ? nullptr : keyspace.leases().Find(id);
+}
+
+uint64_t Tenant::Hash() const {
+  const uint64_t hash = HashNumbers({settings_hash, keyspace.Hash()});
+  return open.has_value() ? HashNumbers({hash, open->working.Hash()}) : hash;
+}
+
+int32_t Tenant::Apply(const v1::TenantRevisionRecord& record, const Tenant* twin) {
+  const Keyspace* shared = twin == nullptr          ? nullptr
+                           : twin->open.has_value() ? &twin->open->working
+                                                    : &twin->keyspace;
+  if (open.has_value()) {
+    KVORUM_CHECK(record.operations().empty() && record.ended_lease() == 0 &&
+                     record.revision() == open->record->revision(),
+                 "a record of revision {} does not continue the open revision {}",
+                 record.revision(), open->record->revision());
+  } else if (record.remaining() > 0) {
+    open = OpenRevision{std::make_shared<const v1::TenantRevisionRecord>(record), keyspace};
+  } else {
+    RevisionProgress progress;
+    keyspace.Apply(record, /*remaining=*/0, progress, shared);
+    return progress.changes;
+  }
+  const int32_t before = open->progress.changes;
+  open->working.Apply(*open->record, record.remaining(), open->progress, shared);
+  const int32_t applied = open->progress.changes - before;
+  if (record.remaining() == 0) {
+    keyspace = std::move(open->working);
+    open.reset();
+  }
+  return applied;
 }
 
 v1::TenantRecord Tenant::ToRecord() const {

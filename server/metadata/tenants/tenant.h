@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "kvorum/v1/record.pb.h"
@@ -9,12 +10,26 @@
 
 namespace kvorum::tenants {
 
+// A revision that is too large for one record. Its slices change a working copy of the keyspace,
+// which replaces the tenant's with the last slice.
+struct OpenRevision {
+  std::shared_ptr<const v1::TenantRevisionRecord> record;  // that has opened it
+  Keyspace working;
+  RevisionProgress progress = {};
+
+  // Returns the record that applies the next slice.
+  v1::TenantRevisionRecord NextSlice(int32_t slice) const;
+  // Returns the record that opens the revision and brings it this far, for a snapshot.
+  v1::TenantRevisionRecord ToRecord() const;
+};
+
 // One tenant. Copies take O(1).
 struct Tenant {
   // Its record without the revisions, which the keyspace has, and without `change`.
   std::shared_ptr<const v1::TenantRecord> settings;
   uint64_t settings_hash = 0;
-  Keyspace keyspace;
+  Keyspace keyspace;                 // has only complete revisions
+  std::optional<OpenRevision> open;  // while it is set, no other record changes the keyspace
 
   uint64_t id() const { return settings->id(); }
   // After a restore or a recovery, a tenant serves only once its revision has jumped.
@@ -23,7 +38,12 @@ struct Tenant {
   }
   // Returns null if the principal is not bound to this tenant.
   const v1::TenantBinding* FindBinding(std::string_view principal) const;
-  uint64_t Hash() const { return HashNumbers({settings_hash, keyspace.Hash()}); }
+  // Returns null if the lease does not exist, or if the open revision ends it.
+  const Lease* FindLiveLease(LeaseId id) const;
+  uint64_t Hash() const;
+  // Applies a revision or a slice, and returns the number of its changes. New versions are shared
+  // with `twin` if that has them. It can be null.
+  int32_t Apply(const v1::TenantRevisionRecord& record, const Tenant* twin);
   // Returns the record that leaves the tenant as it is.
   v1::TenantRecord ToRecord() const;
 };

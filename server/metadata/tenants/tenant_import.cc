@@ -66,7 +66,7 @@ absl::Status CheckImportedLeases(const TenantsImage& image, const tenants::Tenan
 
 // REQUIRES: `keyspace` has the leases of this step.
 absl::Status CheckImportedKeys(const v1::TenantRecord& settings, const tenants::Keyspace& keyspace,
-                               const ImportStep::Content& content) {
+                               const ImportStep::Content& content, bool limits_leases) {
   int64_t bytes = keyspace.bytes();
   std::map<tenants::LeaseId, size_t> attached;
   for (const v1::TenantKey& key : content.keys()) {
@@ -82,11 +82,12 @@ absl::Status CheckImportedKeys(const v1::TenantRecord& settings, const tenants::
     const tenants::KeyVersion* live = keyspace.keys().Find(std::string_view(key.key()));
     bytes += static_cast<int64_t>(key.key().size() + key.value().size()) +
              tenants::KeyVersion::kOverheadBytes - (live == nullptr ? 0 : live->charged_bytes());
-    if (lease != nullptr && (live == nullptr || live->fields().lease != key.lease()) &&
-        lease->keys.size() + ++attached[key.lease()] > tenants::kMaxChangesPerRevision) {
+    if (limits_leases && lease != nullptr &&
+        (live == nullptr || live->fields().lease != key.lease()) &&
+        lease->keys.size() + ++attached[key.lease()] > tenants::kMaxChangesPerRecord) {
       return MakeError(ErrorReason::LIMIT_EXCEEDED,
                        fmt::format("the lease {:x} has more than {} keys", key.lease(),
-                                   tenants::kMaxChangesPerRevision));
+                                   tenants::kMaxChangesPerRecord));
     }
   }
   if (bytes > settings.max_bytes()) {
@@ -112,7 +113,8 @@ absl::StatusOr<v1::TenantContentRecord> LoadTenantImport(const CommandContext& c
   *record.mutable_leases() = content.leases();
   tenants::Keyspace with_leases = tenant.keyspace;
   with_leases.Load(record, context.next_offset);
-  KVORUM_RETURN_IF_ERROR(CheckImportedKeys(*tenant.settings, with_leases, content));
+  const bool limits_leases = context.image.features().metadata_level() < kTenantIsolationLevel;
+  KVORUM_RETURN_IF_ERROR(CheckImportedKeys(*tenant.settings, with_leases, content, limits_leases));
   *record.mutable_keys() = content.keys();
   for (v1::TenantKey& key : *record.mutable_keys()) {
     key.clear_index();

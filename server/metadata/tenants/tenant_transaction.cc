@@ -74,8 +74,8 @@ class RankSet {
 // effects of earlier operations. No step but a comparison grows with the number of keys in a range.
 class TransactionPlanner {
  public:
-  TransactionPlanner(const Tenant& tenant, bool may_grow)
-      : tenant_(tenant), keyspace_(tenant.keyspace), may_grow_(may_grow) {}
+  TransactionPlanner(const Tenant& tenant, const WriteRules& rules)
+      : tenant_(tenant), keyspace_(tenant.keyspace), rules_(rules) {}
 
   WriteDecision Decide(const v1::TenantTransaction& transaction) && {
     v1::TenantError error = Run(transaction);
@@ -86,12 +86,9 @@ class TransactionPlanner {
       return {.error = error, .work = Work()};
     }
     decision_.work = Work();
-    decision_.outcome.set_revision(keyspace_.revision() + (change_count_ > 0 ? 1 : 0));
+    decision_.outcome.set_revision(keyspace_.revision());
     if (change_count_ > 0) {
-      v1::TenantRevisionRecord& record = *decision_.record.mutable_tenant_revision();
-      record.set_tenant_id(tenant_.id());
-      record.set_revision(decision_.outcome.revision());
-      record.set_change_count(static_cast<int32_t>(change_count_));
+      CompleteRevision(tenant_, change_count_, rules_.slice, decision_);
     }
     return std::move(decision_);
   }
@@ -104,8 +101,7 @@ class TransactionPlanner {
   static constexpr size_t kBytesPerComparedKey = 1 << 10;
 
   int64_t Work() const {
-    return static_cast<int64_t>(operations_ + compared_keys_ + measured_keys_ +
-                                change_count_ * kWorkOfChange) +
+    return static_cast<int64_t>(operations_ + compared_keys_ + measured_keys_) +
            WorkOfBytes(record_bytes_);
   }
 
@@ -226,15 +222,18 @@ class TransactionPlanner {
     if (record_bytes_ > kMaxRecordBytes) {
       return v1::TENANT_ERROR_TOO_LARGE;
     }
-    if (change_count_ > kMaxChangesPerRevision) {
+    const bool is_one_record = rules_.slice == 0;
+    if (is_one_record && change_count_ > kMaxChangesPerRecord) {
       return v1::TENANT_ERROR_TOO_MANY_CHANGES;
     }
-    if ((!may_grow_ && !put_keys_.empty()) ||
-        (growth_ > 0 && keyspace_.bytes() + growth_ > tenant_.settings->max_bytes())) {
+    const bool may_grow =
+        rules_.has_memory && keyspace_.bytes() + growth_ <= tenant_.settings->max_bytes();
+    if ((!rules_.has_disk && !put_keys_.empty()) || (growth_ > 0 && !may_grow)) {
       return v1::TENANT_ERROR_NO_SPACE;
     }
     for (const auto& [id, count] : attached_) {
-      if (keyspace_.leases().Find(id)->keys.size() + count > kMaxChangesPerRevision) {
+      if (is_one_record &&
+          keyspace_.leases().Find(id)->keys.size() + count > kMaxChangesPerRecord) {
         return v1::TENANT_ERROR_LEASE_FULL;
       }
     }
@@ -243,7 +242,7 @@ class TransactionPlanner {
 
   const Tenant& tenant_;
   const Keyspace& keyspace_;
-  const bool may_grow_;
+  const WriteRules rules_;
   WriteDecision decision_;
   size_t operations_ = 0;
   size_t compared_keys_ = 0;
@@ -259,8 +258,8 @@ class TransactionPlanner {
 }  // namespace
 
 WriteDecision DecideTransaction(const Tenant& tenant, const v1::TenantTransaction& transaction,
-                                bool may_grow) {
-  return TransactionPlanner(tenant, may_grow).Decide(transaction);
+                                const WriteRules& rules) {
+  return TransactionPlanner(tenant, rules).Decide(transaction);
 }
 
 }  // namespace kvorum::tenants

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/metadata/acls/caller.h"
+#include "server/metadata/record_visit.h"
 #include "server/metadata/tenants/work.h"
 
 namespace kvorum::tenants {
@@ -28,12 +29,12 @@ WriteDecision DecideCompaction(const Tenant& tenant, Revision revision) {
 }
 
 WriteDecision DecideGrant(const TenantsImage& image, const Tenant& tenant,
-                          const v1::TenantLeaseRecord& grant, bool may_grow) {
+                          const v1::TenantLeaseRecord& grant, const WriteRules& rules) {
   const Keyspace::Leases& leases = tenant.keyspace.leases();
   if (grant.lease_id() == 0 || leases.Contains(grant.lease_id())) {
     return {v1::TENANT_ERROR_LEASE_EXISTS};
   }
-  if (!may_grow) {
+  if (!rules.has_disk || !rules.has_memory) {
     return {v1::TENANT_ERROR_NO_SPACE};
   }
   if (std::cmp_greater_equal(leases.size(), tenant.settings->max_leases()) ||
@@ -79,22 +80,35 @@ v1::TenantError CheckRevision(const Keyspace& keyspace, Revision revision) {
                                                           : v1::TENANT_ERROR_NONE;
 }
 
-WriteDecision DecideLeaseEnd(const Tenant& tenant, LeaseId id) {
+int32_t SliceAtLevel(const MetadataImage& image, int32_t slice) {
+  return image.features().metadata_level() >= kTenantIsolationLevel ? slice : 0;
+}
+
+void CompleteRevision(const Tenant& tenant, size_t change_count, int32_t slice,
+                      WriteDecision& decision) {
+  decision.outcome.set_revision(tenant.keyspace.revision() + (change_count > 0 ? 1 : 0));
+  v1::TenantRevisionRecord& record = *decision.record.mutable_tenant_revision();
+  record.set_tenant_id(tenant.id());
+  record.set_revision(decision.outcome.revision());
+  record.set_change_count(static_cast<int32_t>(change_count));
+  if (slice > 0 && change_count > 1) {
+    record.set_remaining(tenant.keyspace.RemainingAfterSlice(record, {}, slice));
+  }
+  decision.work += (record.remaining() > 0 ? slice : record.change_count()) * kWorkOfChange;
+}
+
+WriteDecision DecideLeaseEnd(const Tenant& tenant, LeaseId id, int32_t slice) {
   const Lease* lease = tenant.keyspace.leases().Find(id);
   if (lease == nullptr) {
     return {v1::TENANT_ERROR_LEASE_NOT_FOUND};
   }
-  WriteDecision decision{.work = static_cast<int64_t>(lease->keys.size()) * kWorkOfChange};
-  decision.outcome.set_revision(tenant.keyspace.revision() + (lease->keys.empty() ? 0 : 1));
-  v1::TenantRevisionRecord& record = *decision.record.mutable_tenant_revision();
-  record.set_tenant_id(tenant.id());
-  record.set_revision(decision.outcome.revision());
-  record.set_ended_lease(id);
-  record.set_change_count(static_cast<int32_t>(lease->keys.size()));
+  WriteDecision decision;
+  decision.record.mutable_tenant_revision()->set_ended_lease(id);
+  CompleteRevision(tenant, lease->keys.size(), slice, decision);
   return decision;
 }
 
-WriteDecision DecideWrite(const MetadataImage& image, uint64_t generation, bool may_grow,
+WriteDecision DecideWrite(const MetadataImage& image, uint64_t generation, const WriteRules& rules,
                           const v1::TenantWrite& write) {
   if (write.has_member()) {
     return DecideMember(image.tenants(), write.member());
@@ -107,13 +121,13 @@ WriteDecision DecideWrite(const MetadataImage& image, uint64_t generation, bool 
   }
   switch (write.command_case()) {
     case v1::TenantWrite::kTransaction:
-      return DecideTransaction(*tenant, write.transaction(), may_grow);
+      return DecideTransaction(*tenant, write.transaction(), rules);
     case v1::TenantWrite::kCompactRevision:
       return DecideCompaction(*tenant, write.compact_revision());
     case v1::TenantWrite::kGrant:
-      return DecideGrant(image.tenants(), *tenant, write.grant(), may_grow);
+      return DecideGrant(image.tenants(), *tenant, write.grant(), rules);
     case v1::TenantWrite::kRevokeLease:
-      return DecideLeaseEnd(*tenant, write.revoke_lease());
+      return DecideLeaseEnd(*tenant, write.revoke_lease(), rules.slice);
     default:
       return {v1::TENANT_ERROR_DENIED};
   }

@@ -12,10 +12,23 @@
 namespace kvorum::tenants {
 
 inline constexpr size_t kMaxRecordBytes = size_t{4} << 20;
-inline constexpr size_t kMaxComparedKeys = 100'000;  // in one transaction
+inline constexpr size_t kMaxComparedKeys = 100'000;  // in one transaction; a KiB counts as a key
+// Below level 12, a revision is one record. It then changes at most this many keys, and a lease
+// holds no more, so that replaying it cannot stall a leader until it resigns.
+inline constexpr int32_t kMaxChangesPerRecord = 50'000;
 inline constexpr size_t kMaxLeasesOfCluster = 1'000'000;
 inline constexpr int64_t kMinLeaseSeconds = 2;
 inline constexpr int64_t kMaxLeaseSeconds = 9'000'000'000;
+
+// What the leader allows at the moment.
+struct WriteRules {
+  bool has_disk = true;    // if false, puts and grants are refused
+  bool has_memory = true;  // if false, writes that add data are refused
+  int32_t slice = 0;       // a larger revision is opened; 0 below level 12
+};
+
+// Returns `slice`, or 0 if the metadata level of `image` cannot divide a revision.
+int32_t SliceAtLevel(const MetadataImage& image, int32_t slice);
 
 // The decision about one write. The outcome lacks its tag.
 struct WriteDecision {
@@ -31,16 +44,21 @@ struct WriteDecision {
 v1::TenantError CheckAccess(const AclsImage& acls, const Tenant* tenant, uint64_t generation,
                             std::string_view principal, bool writes);
 
-// Decides `write` on the leader's image. `may_grow` is false while the disks are short.
-WriteDecision DecideWrite(const MetadataImage& image, uint64_t generation, bool may_grow,
+// Decides `write` on the leader's image. REQUIRES: its tenant has no open revision.
+WriteDecision DecideWrite(const MetadataImage& image, uint64_t generation, const WriteRules& rules,
                           const v1::TenantWrite& write);
 
 // Evaluates all comparisons on the tenant as it is, and then checks the chosen operations.
 WriteDecision DecideTransaction(const Tenant& tenant, const v1::TenantTransaction& transaction,
-                                bool may_grow);
+                                const WriteRules& rules);
 
 // Decides the end of a lease, which deletes its keys.
-WriteDecision DecideLeaseEnd(const Tenant& tenant, LeaseId id);
+WriteDecision DecideLeaseEnd(const Tenant& tenant, LeaseId id, int32_t slice);
+
+// Gives the revision record of `decision` its number and its size, and opens it if it exceeds
+// `slice`. Adds the work of applying it.
+void CompleteRevision(const Tenant& tenant, size_t change_count, int32_t slice,
+                      WriteDecision& decision);
 
 // Returns why a read of `revision` is refused, or no error. 0 is the current revision.
 v1::TenantError CheckRevision(const Keyspace& keyspace, Revision revision);

@@ -1,7 +1,9 @@
-// Turns the tenants into records: each tenant's settings, leases, keys and changes, in that order.
+// Turns the tenants into records: each tenant's settings, leases, keys, changes and open revision,
+// in that order.
 
 #include <cstdint>
 #include <memory>
+#include <utility>
 
 #include "server/metadata/tenants/tenant.h"
 #include "server/metadata/tenants/tenants_image.h"
@@ -87,7 +89,10 @@ bool TenantsCursor::Next(v1::MetadataRecord& record) {
       return true;
     }
     record.Clear();
-    state.tenant = nullptr;
+    if (const auto& open = std::exchange(state.tenant, nullptr)->open; open.has_value()) {
+      *record.mutable_tenant_revision() = open->ToRecord();
+      return true;
+    }
   }
   if (state.next_tenant != decltype(state.next_tenant)()) {
     state.tenant = state.next_tenant->value.get();

@@ -15,6 +15,16 @@ namespace kvorum {
 
 using tenants::Tenant;
 
+namespace {
+
+// The last slice of an open revision would undo any change to the tenant's keyspace.
+tenants::Keyspace& ClosedKeyspace(Tenant& tenant) {
+  KVORUM_CHECK(!tenant.open.has_value(), "the tenant {:016x} has an open revision", tenant.id());
+  return tenant.keyspace;
+}
+
+}  // namespace
+
 const Tenant* TenantsImage::Find(TenantId id) const {
   const auto* found = by_id.Find(id);
   return found == nullptr ? nullptr : found->get();
@@ -47,9 +57,21 @@ void TenantsImage::ChangeTenant(TenantId id, Offset offset, const Change& change
 TenantsImage TenantsImage::WithoutHistory() const {
   TenantsImage copy = *this;
   for (const auto& entry : by_id) {
-    copy.ChangeTenant(entry.key, Offset(0), [](Tenant& tenant) { tenant.keyspace.DropHistory(); });
+    copy.ChangeTenant(entry.key, Offset(0), [](Tenant& tenant) {
+      tenant.open.reset();  // no client has been told of it
+      tenant.keyspace.DropHistory();
+    });
   }
   return copy;
+}
+
+bool TenantsImage::HasUnfinishedSlices() const {
+  for (const auto& [id, tenant] : by_id) {
+    if (tenant->open.has_value() || tenant->keyspace.is_trimming()) {
+      return true;
+    }
+  }
+  return false;
 }
 
 void TenantsImage::Index(const v1::TenantRecord& settings, bool is_added) {
@@ -91,6 +113,10 @@ void TenantsImage::Replay(const v1::TenantRecord& record, Offset offset) {
     tenant.settings_hash = EntityHash(v1::MetadataRecord::kTenant, *settings);
     settings_hash += tenant.settings_hash;
     tenant.settings = std::move(settings);
+    if (record.state() != v1::TENANT_STATE_SERVING ||
+        record.revision() != tenant.keyspace.revision()) {
+      tenant.open.reset();
+    }
     tenant.keyspace.Advance(record.revision(), record.compacted(), record.trimmed());
   });
 }
@@ -112,22 +138,20 @@ void TenantsImage::Replay(const v1::RemoveTenantRecord& record, Offset offset) {
 void TenantsImage::Replay(const v1::TenantRevisionRecord& record, Offset offset,
                           const TenantsImage* twin) {
   const Tenant* same = twin == nullptr ? nullptr : twin->Find(record.tenant_id());
-  applied_changes += record.change_count();
-  ChangeTenant(record.tenant_id(), offset, [&](Tenant& tenant) {
-    tenant.keyspace.Apply(record, same == nullptr ? nullptr : &same->keyspace);
-  });
+  ChangeTenant(record.tenant_id(), offset,
+               [&](Tenant& tenant) { applied_changes += tenant.Apply(record, same); });
 }
 
 void TenantsImage::Replay(const v1::TenantLeaseRecord& record, Offset offset) {
   ChangeTenant(record.tenant_id(), offset,
-               [&](Tenant& tenant) { tenant.keyspace.Grant(record, offset); });
+               [&](Tenant& tenant) { ClosedKeyspace(tenant).Grant(record, offset); });
 }
 
 void TenantsImage::Replay(const v1::TenantCompactionRecord& record, Offset offset) {
   ChangeTenant(record.tenant_id(), offset, [&](Tenant& tenant) {
-    tenants::Keyspace& keyspace = tenant.keyspace;
+    tenants::Keyspace& keyspace = ClosedKeyspace(tenant);
     const size_t before = keyspace.changes().size();
-    keyspace.Advance(keyspace.revision(), record.compacted(), record.trimmed());
+    keyspace.Advance(keyspace.revision(), record.compacted(), record.trimmed(), record.max_drops());
     applied_changes += static_cast<int64_t>(before - keyspace.changes().size());
   });
 }

@@ -53,8 +53,10 @@ struct TenantsImage {
   const tenants::Tenant* FindByName(std::string_view name) const;
   const tenants::Tenant* FindByPrincipal(std::string_view principal) const;
 
-  // Returns the same tenants without their changes, for a backup.
+  // Returns the same tenants without their changes and their open revisions, for a backup.
   TenantsImage WithoutHistory() const;
+  // Returns true while a large revision is being applied or trimmed.
+  bool HasUnfinishedSlices() const;
 
   void Replay(const v1::TenantRecord& record, Offset offset);
   void Replay(const v1::RemoveTenantRecord& record, Offset offset);

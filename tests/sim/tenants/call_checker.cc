@@ -122,9 +122,9 @@ void CallChecker::CheckRenewal(const CallStart& start,
   bool was_missing = false;
   for (const PlainTenant& state : StatesSince(start)) {
     const auto lease = state.leases.find(response.id());
-    was_missing = was_missing || (state.serves && lease == state.leases.end());
-    if (state.serves && lease != state.leases.end() &&
-        lease->second.ttl_seconds == response.ttl()) {
+    const bool is_live = lease != state.leases.end() && lease->first != state.ending_lease;
+    was_missing = was_missing || (state.serves && !is_live);
+    if (state.serves && is_live && lease->second.ttl_seconds == response.ttl()) {
       candidates.emplace(lease->second.serial, lease->second);
     }
   }
@@ -150,6 +150,7 @@ void CallChecker::CheckTimeToLive(const CallStart& start,
       has_time = has_time || (state.serves && response.ttl() == -1);
       continue;
     }
+    has_time = has_time || (lease->first == state.ending_lease && response.ttl() == -1);
     has_time = has_time || (response.grantedttl() == lease->second.ttl_seconds &&
                             response.ttl() >= 0 && response.ttl() <= response.grantedttl());
     std::vector<std::string> attached;

@@ -31,6 +31,7 @@ void TenantModel::Restore(const std::map<uint64_t, PlainTenant>& tenants, size_t
   for (auto [id, state] : tenants) {
     state.end = Offset(0);
     state.serves = false;
+    state.ending_lease = 0;
     state.requested_effect.clear();
     for (auto& [lease_id, lease] : state.leases) {
       lease = NewLease(lease.ttl_seconds);
@@ -106,6 +107,16 @@ void TenantModel::TakeSettings(const GhostBatch& batch, const v1::TenantRecord& 
     }
     state.keys = std::make_shared<const PlainKeys>();
     state.leases.clear();
+  } else if (serves && state.serves && record.revision() == state.revision + 1) {
+    KVORUM_CHECK(!tenant.opening.has_value() && tenant.events.contains(state.revision),
+                 "invariant 61 TenantHistory: the revision of {} is raised without need",
+                 record.name());
+    state.revision = record.revision();
+    world_.log.Hit(Mark::kTenantRevisionRaised);
+  }
+  if (!serves) {
+    tenant.opening.reset();
+    state.ending_lease = 0;
   }
   KVORUM_CHECK(record.revision() == state.revision,
                "invariant 58 TenantRevisions: offset {} sets the revision {} instead of {}",
@@ -143,7 +154,33 @@ void TenantModel::TakeJump(const GhostBatch& batch, const v1::TenantRecord& reco
 }
 
 void TenantModel::TakeRevision(const GhostBatch& batch, const v1::TenantRevisionRecord& record) {
-  PlainTenant& state = Advance(record.tenant_id(), batch);
+  TenantTimeline& tenant = tenants_.at(record.tenant_id());
+  if (record.ended_lease() != 0 && !HasWriteTag(batch)) {
+    const size_t serial = tenant.newest().leases.at(record.ended_lease()).serial;
+    lease_lives_[serial].expired_at = world_.queue.now();
+    CheckLeaseTime(serial);
+    world_.log.Hit(Mark::kTenantLeaseExpired);
+  }
+  if (!tenant.opening.has_value() && record.remaining() == 0) {
+    CompleteRevision(batch, batch);
+  } else if (!tenant.opening.has_value()) {
+    tenant.opening.emplace(batch, tenant.newest());
+    Advance(tenant.id, batch).ending_lease = record.ended_lease();
+  } else if (record.remaining() == 0) {
+    const auto [first, found] = *std::exchange(tenant.opening, std::nullopt);
+    // The write was decided under the limits of its opening, so the state before it has those.
+    const auto settings = std::exchange(Advance(tenant.id, batch).settings, found.settings);
+    CompleteRevision(first, batch);
+    tenant.states.back().settings = settings;
+    world_.log.Hit(first.batch.epoch == batch.batch.epoch ? Mark::kTenantRevisionSliced
+                                                          : Mark::kTenantRevisionContinued);
+  }
+}
+
+void TenantModel::CompleteRevision(const GhostBatch& first, const GhostBatch& last) {
+  const v1::TenantRevisionRecord& record = first.records.front().tenant_revision();
+  PlainTenant& state = Advance(record.tenant_id(), last);
+  state.ending_lease = 0;
   PlainRevision next(*state.keys, state.revision);
   for (const v1::TenantRevisionRecord::Operation& operation : record.operations()) {
     if (operation.is_deletion()) {
@@ -153,21 +190,15 @@ void TenantModel::TakeRevision(const GhostBatch& batch, const v1::TenantRevision
     }
   }
   if (record.ended_lease() != 0) {
-    if (!HasWriteTag(batch)) {
-      const size_t serial = state.leases.at(record.ended_lease()).serial;
-      lease_lives_[serial].expired_at = world_.queue.now();
-      CheckLeaseTime(serial);
-      world_.log.Hit(Mark::kTenantLeaseExpired);
-    }
     next.EndLease(record.ended_lease());
     state.leases.erase(record.ended_lease());
   }
   KVORUM_CHECK(state.serves && record.revision() == next.revision(),
                "invariant 58 TenantRevisions: offset {} has revision {} after {}, serving: {}",
-               batch.batch.base_offset, record.revision(), state.revision, state.serves);
+               last.batch.base_offset, record.revision(), state.revision, state.serves);
   TenantTimeline& tenant = tenants_.at(record.tenant_id());
   world_.log.Line("tenant {} at {}: {}", tenant.name(), state.end, next.Effect());
-  if (HasWriteTag(batch) || record.operations_size() > 0) {
+  if (HasWriteTag(first) || record.operations_size() > 0) {
     state.requested_effect = next.Effect();
   }
   if (!next.events().empty()) {

@@ -4,8 +4,10 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "kvorum/v1/record.pb.h"
@@ -30,6 +32,7 @@ struct PlainTenant {
   int64_t base = 0;  // the base revision that the rules of an import call for
   std::shared_ptr<const PlainKeys> keys = std::make_shared<const PlainKeys>();
   std::map<int64_t, PlainLease> leases;
+  int64_t ending_lease = 0;      // an open revision ends it
   std::string requested_effect;  // of the record, if it carries the tag of a write
 };
 
@@ -40,6 +43,8 @@ struct TenantTimeline {
   std::map<int64_t, std::shared_ptr<const PlainKeys>> keys;  // by revision
   std::map<int64_t, std::vector<mvccpb::Event>> events;      // by revision
   std::set<int64_t> jumps;                                   // the revisions at which they ended
+  // The batch that has opened a revision which is not complete, and the state that it found.
+  std::optional<std::pair<GhostBatch, PlainTenant>> opening;
   bool is_removed = false;
 
   const PlainTenant& newest() const { return states.back(); }
@@ -82,6 +87,8 @@ class TenantModel {
   void TakeSettings(const GhostBatch& batch, const v1::TenantRecord& record);
   void TakeJump(const GhostBatch& batch, const v1::TenantRecord& record, PlainTenant& state);
   void TakeRevision(const GhostBatch& batch, const v1::TenantRevisionRecord& record);
+  // Applies the revision of `first`, which is complete with `last`.
+  void CompleteRevision(const GhostBatch& first, const GhostBatch& last);
   void TakeCompaction(const GhostBatch& batch, const v1::TenantCompactionRecord& record);
   void TakeContent(const GhostBatch& batch, const v1::TenantContentRecord& record);
   PlainLease NewLease(int64_t ttl_seconds);

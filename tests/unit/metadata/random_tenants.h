@@ -66,7 +66,7 @@ inline void ChangeTenantRandomly(World& world, Random& random) {
     deletion.set_name("t");
     ASSERT_TRUE(world.Run(deletion).ok());
   } else {
-    record = tenants::DecideWrite(world.image(), 0, true, RandomTenantWrite(tenant, random)).record;
+    record = tenants::DecideWrite(world.image(), 0, {}, RandomTenantWrite(tenant, random)).record;
   }
   if (record.record_case() != v1::MetadataRecord::RECORD_NOT_SET) {
     world.Apply({record});

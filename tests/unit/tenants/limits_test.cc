@@ -1,9 +1,7 @@
 // The limits of a tenant's writes. A refused write changes nothing.
 
-#include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -13,18 +11,7 @@
 namespace kvorum::tenants {
 namespace {
 
-class TenantLimitsTest : public TenantWorld {
- protected:
-  void Fill(int count, LeaseId lease = 0) {
-    for (int first = 0; first < count; first += 1'000) {
-      v1::TenantWrite write;
-      for (int i = first; i < std::min(first + 1'000, count); ++i) {
-        AddPut(write, fmt::format("k{:06}", i), "", lease);
-      }
-      ASSERT_EQ(Write(write), v1::TENANT_ERROR_NONE);
-    }
-  }
-};
+using TenantLimitsTest = TenantWorld;
 
 TEST_F(TenantLimitsTest, AFullTenantRefusesOnlyWritesThatGrowIt) {
   ASSERT_EQ(Put("a", std::string(500, 'v')), v1::TENANT_ERROR_NONE);
@@ -42,21 +29,22 @@ TEST_F(TenantLimitsTest, AFullTenantRefusesOnlyWritesThatGrowIt) {
 
 TEST_F(TenantLimitsTest, ShortDisksStopPutsAndGrantsButNotDeletions) {
   ASSERT_EQ(Put("a", "v"), v1::TENANT_ERROR_NONE);
+  rules_.has_disk = false;
   v1::TenantWrite put;
   AddPut(put, "a", "");
-  EXPECT_EQ(Write(put, /*may_grow=*/false), v1::TENANT_ERROR_NO_SPACE);
+  EXPECT_EQ(Write(put), v1::TENANT_ERROR_NO_SPACE);
   v1::TenantWrite grant;
   grant.mutable_grant()->set_lease_id(1);
-  EXPECT_EQ(Write(grant, /*may_grow=*/false), v1::TENANT_ERROR_NO_SPACE);
+  EXPECT_EQ(Write(grant), v1::TENANT_ERROR_NO_SPACE);
   v1::TenantWrite deletion;
   AddDeletion(deletion, "a", "");
-  EXPECT_EQ(Write(deletion, /*may_grow=*/false), v1::TENANT_ERROR_NONE);
+  EXPECT_EQ(Write(deletion), v1::TENANT_ERROR_NONE);
   EXPECT_TRUE(keyspace().keys().empty());
 }
 
-TEST_F(TenantLimitsTest, ARevisionAndALeaseHaveAtMost50000Keys) {
+TEST_F(TenantLimitsTest, WithoutSlicesARevisionAndALeaseHaveAtMost50000Keys) {
   ASSERT_EQ(GrantLease(7), v1::TENANT_ERROR_NONE);
-  Fill(kMaxChangesPerRevision, 7);
+  Fill(kMaxChangesPerRecord, 7);
   EXPECT_EQ(Put("k", "", 7), v1::TENANT_ERROR_LEASE_FULL);
   EXPECT_EQ(Put("k000001", "again", 7), v1::TENANT_ERROR_NONE);
   EXPECT_EQ(Put("k", ""), v1::TENANT_ERROR_NONE);

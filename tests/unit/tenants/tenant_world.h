@@ -1,7 +1,9 @@
 #pragma once
 
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <memory>
 #include <string>
 
@@ -45,14 +47,40 @@ class TenantWorld : public ::testing::Test {
   const Tenant& tenant() const { return *world_.image().tenants().FindByName("app"); }
   const Keyspace& keyspace() const { return tenant().keyspace; }
 
-  v1::TenantError Write(v1::TenantWrite write, bool may_grow = true) {
+  // Applies only the first record of a large revision.
+  v1::TenantError BeginWrite(v1::TenantWrite write) {
     write.set_tenant_id(tenant().id());
     write.set_principal("User:app");
-    const WriteDecision decision = DecideWrite(world_.image(), 0, may_grow, write);
+    const WriteDecision decision = DecideWrite(world_.image(), 0, rules_, write);
     if (decision.has_record()) {
       world_.Apply({decision.record});
     }
     return decision.error;
+  }
+
+  void ApplySlice() {
+    v1::MetadataRecord record;
+    *record.mutable_tenant_revision() = tenant().open->NextSlice(rules_.slice);
+    world_.Apply({record});
+  }
+
+  v1::TenantError Write(const v1::TenantWrite& write) {
+    const v1::TenantError error = BeginWrite(write);
+    while (tenant().open.has_value()) {
+      ApplySlice();
+    }
+    return error;
+  }
+
+  // Puts the keys k000000, k000001 and so on.
+  void Fill(int count, LeaseId lease = 0) {
+    for (int first = 0; first < count; first += 1'000) {
+      v1::TenantWrite write;
+      for (int i = first; i < std::min(first + 1'000, count); ++i) {
+        AddPut(write, fmt::format("k{:06}", i), "", lease);
+      }
+      ASSERT_EQ(Write(write), v1::TENANT_ERROR_NONE);
+    }
   }
 
   v1::TenantError Put(const std::string& key, const std::string& value, LeaseId lease = 0) {
@@ -97,6 +125,7 @@ class TenantWorld : public ::testing::Test {
   }
 
   World world_;
+  WriteRules rules_;
 };
 
 }  // namespace kvorum::tenants

@@ -30,6 +30,10 @@ class TenantUpkeepTest : public TenantWorld, private controller::LogAppender {
     }
     for (; now.now <= TimePoint(span); now.now = upkeep.NextDeadline()) {
       upkeep.HandleTimer(now);
+      if (plan.committed_end() < world_.next_offset()) {
+        ASSERT_EQ(upkeep.NextDeadline(), kNever) << "the next slice must wait for the commit";
+        plan.OnCommitted(plan.latest());
+      }
     }
     is_idle_ = upkeep.NextDeadline() == kNever;
   }
@@ -79,13 +83,40 @@ TEST_F(TenantUpkeepTest, AHistoryAboveItsLimitIsCutToNinetyPercent) {
   EXPECT_TRUE(is_idle_);
 }
 
-TEST_F(TenantUpkeepTest, OneRevisionAboveTheLimitIsKept) {
-  Limit(0, 1);
-  Overwrite(3);
-  Lead(seconds(10));
-  EXPECT_EQ(keyspace().compacted(), keyspace().revision());
-  EXPECT_EQ(keyspace().changes().size(), 1U);
+TEST_F(TenantUpkeepTest, AnEmptyRevisionReleasesALargeDeletionInSlices) {
+  Limit(0, 1'000);
+  Fill(100);
+  ASSERT_EQ(Delete("k", "l"), v1::TENANT_ERROR_NONE);
+  Lead(seconds(4));
+  EXPECT_EQ(keyspace().changes().size(), 200U);
+  Lead(seconds(12));
+  EXPECT_EQ(keyspace().revision(), 4);
+  EXPECT_EQ(keyspace().history_bytes(), 0);
+  EXPECT_EQ(largest_step_, 2 * kSlice);
   EXPECT_TRUE(is_idle_);
+}
+
+TEST_F(TenantUpkeepTest, ANewLeaderCompletesAnOpenRevision) {
+  Fill(100);
+  rules_.slice = kSlice;
+  v1::TenantWrite deletion;
+  AddDeletion(deletion, "k", "l");
+  ASSERT_EQ(BeginWrite(deletion), v1::TENANT_ERROR_NONE);
+  Lead(seconds(1));
+  EXPECT_TRUE(keyspace().keys().empty());
+  EXPECT_EQ(keyspace().revision(), 3);
+  EXPECT_EQ(largest_step_, kSlice);
+}
+
+TEST_F(TenantUpkeepTest, AJumpDropsAnOpenRevision) {
+  Fill(100);
+  rules_.slice = kSlice;
+  v1::TenantWrite deletion;
+  AddDeletion(deletion, "k", "l");
+  ASSERT_EQ(BeginWrite(deletion), v1::TENANT_ERROR_NONE);
+  Lead(seconds(1), /*generation=*/7);
+  EXPECT_FALSE(tenant().open.has_value());
+  EXPECT_EQ(keyspace().keys().size(), 100U);
 }
 
 TEST_F(TenantUpkeepTest, ANewGenerationJumpsOnceAndKeepsTheKeys) {
