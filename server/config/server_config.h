@@ -102,6 +102,7 @@ struct ServerConfig {
   Duration snapshot_max_interval = std::chrono::hours(1);
   int64_t log_retention_bytes = 0;  // 0: "auto"
   Duration log_retention_age = std::chrono::hours(7 * 24);
+  int64_t memory_bytes = 0;        // 0: the limit of the cgroup, or the memory of the machine
   int64_t disk_reserve_bytes = 0;  // 0: by the size of the disk and of the snapshots
 
   Duration shutdown_timeout = std::chrono::milliseconds(3000);

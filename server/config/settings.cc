@@ -533,6 +533,11 @@ constexpr auto kSettings = std::to_array<Setting>({
         "Reject puts and other growth while a majority has less free disk space than this, or than "
         "the next snapshot needs; 0: 256 MiB, at most a tenth of the disk",
         0, 1048576 * kMiB),
+    NumberSetting<&C::memory_bytes>(
+        "memory-bytes",
+        "Cut the tenants' histories, and then refuse their new keys, to stay within this memory; "
+        "0: the limit of the cgroup, or the memory of the machine",
+        0, 1048576 * 64 * kMiB),
     MillisSetting<&C::shutdown_timeout>(
         "shutdown-timeout-ms",
         "Wait up to this long to hand over leadership during a graceful shutdown", 10, 600'000),

@@ -371,6 +371,13 @@ TimePoint ActiveController::NextExpiry() const {
   return is_active() ? std::min(replies_.NextDeadline(), sessions_.NextWaitEnd()) : kNever;
 }
 
+void ActiveController::DescribeDuties(Now now, const MetadataImage& image,
+                                      v1::DataPlaneStatus& status) const {
+  shards_.Describe(now.now, image, status);
+  status.set_lock_wait_ms(sessions_.RemainingLockWait(now.now) / std::chrono::milliseconds(1));
+  tenants_->Describe(image, status);
+}
+
 TimePoint ActiveController::NextDeadline() const {
   if (!is_active() || plan_.has_ended()) {
     return NextExpiry();

@@ -137,11 +137,9 @@ class ActiveController {
   const shards::NodeReports* shard_reports() const {
     return is_active() ? &shards_.reports() : nullptr;
   }
-  // Adds the exclusive topics and the wait for lost locks to `status`. REQUIRES: is_active().
-  void DescribeServices(Now now, const MetadataImage& image, v1::DataPlaneStatus& status) const {
-    shards_.Describe(now.now, image, status);
-    status.set_lock_wait_ms(sessions_.RemainingLockWait(now.now) / std::chrono::milliseconds(1));
-  }
+  // Adds the exclusive topics, the wait for lost locks and the tenants' room to `status`.
+  // REQUIRES: is_active().
+  void DescribeDuties(Now now, const MetadataImage& image, v1::DataPlaneStatus& status) const;
   const ImagePtr& latest() const { return plan_.latest(); }  // null on standbys
   BalanceDriver& balance() { return *balance_; }
   const BalanceDriver& balance() const { return *balance_; }

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "server/config/listeners.h"
+#include "server/daemon/memory_limit.h"
 #include "server/offline/format.h"
 
 namespace kvorum {
@@ -23,6 +24,7 @@ std::unique_ptr<etcd::EtcdListener> MakeEtcdListener(const ServerConfig& config,
                         .url = EtcdUrl(config),
                         .max_request_bytes = max_request_bytes,
                         .max_txn_operations = static_cast<int>(config.etcd_max_txn_ops),
+                        .budget_bytes = EtcdBudgetBytesOf(MemoryOf(config)),
                         .budgets = &runner.budgets()},
       etcd::Server::Options{
           .security = config.security,

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <string>
@@ -15,6 +16,14 @@
 #include "server/metadata/metadata_level.h"
 
 namespace kvorum::controller {
+
+// The space that the voters have for data, in bytes.
+struct Room {
+  int64_t memory_capacity = 0;  // of the voter with the least; 0 if it is unknown
+  // What the disks can take before growth is refused. It is only set while they are low.
+  int64_t spare_disk = std::numeric_limits<int64_t>::max();
+  int64_t disk_size = 0;  // of this node
+};
 
 // The active controller's interface to the Raft log, provided by the node. Loop thread only.
 class LogAppender {
@@ -33,6 +42,7 @@ class LogAppender {
   }
   // Returns RESOURCE_EXHAUSTED / DISK_SPACE_LOW while too few disks have space for more metadata.
   virtual absl::Status CheckGrowth() const { return absl::OkStatus(); }
+  virtual Room room() const { return {}; }
   // Calls `done` with OK once a majority has confirmed the leadership in a round that begins after
   // this call, and otherwise with an error that says that the request was not executed.
   virtual void ConfirmLeadership(const std::function<void(const absl::Status&)>& done) {

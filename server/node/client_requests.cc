@@ -210,7 +210,7 @@ void ClientRequests::HandleDescribeQuorum(Now now, const v1::DescribeQuorumReque
   if (const BrokerLiveness* liveness = ports_.controller.liveness();
       liveness != nullptr && may_describe) {
     *response.mutable_data_plane() = DescribeDataPlane(image, *liveness, generation);
-    ports_.controller.DescribeServices(now, image, *response.mutable_data_plane());
+    ports_.controller.DescribeDuties(now, image, *response.mutable_data_plane());
     if (const auto& balance = ports_.controller.balance().status()) {
       *response.mutable_data_plane()->mutable_healing_lacks_sizes_of() =
           balance->healing_lacks_sizes_of();

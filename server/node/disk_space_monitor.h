@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <set>
@@ -69,6 +70,8 @@ class DiskSpaceMonitor {
   DiskLevel level() const { return level_; }
   const DiskSpace& space() const { return space_; }  // as last measured
   int64_t reserve_bytes() const { return reserve_bytes_; }
+  // Returns the space above the reserve, as last measured.
+  int64_t spare_bytes() const { return std::max<int64_t>(usable_bytes_ - reserve_bytes_, 0); }
 
   // Records a voter's report. A voter that has not reported is assumed to have free space.
   void NoteVoter(const ReplicaKey& voter, bool has_room);

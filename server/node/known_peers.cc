@@ -66,6 +66,23 @@ void KnownPeers::NoteOwnDisk(TimePoint now, bool has_room) {
   }
 }
 
+void KnownPeers::NoteMemory(const ReplicaKey& replica, int64_t capacity,
+                            const raft::VoterSet& voters) {
+  if (replica == self_ || voters.Contains(replica)) {
+    memory_capacities_[replica.node_id] = capacity;
+  }
+}
+
+int64_t KnownPeers::SmallestMemory(const raft::VoterSet& voters) const {
+  int64_t smallest = 0;
+  for (const auto& [id, capacity] : memory_capacities_) {
+    if (capacity > 0 && voters.Find(id) != nullptr && (smallest == 0 || capacity < smallest)) {
+      smallest = capacity;
+    }
+  }
+  return smallest;
+}
+
 void KnownPeers::NoteLoading(const ReplicaKey& replica, bool is_loading) {
   if (!is_loading) {
     loading_.erase(replica);

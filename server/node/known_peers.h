@@ -61,6 +61,10 @@ class KnownPeers {
   void NoteDisk(TimePoint now, const ReplicaKey& replica, raft::DiskState disk);
   // Records whether the local disk has enough free space.
   void NoteOwnDisk(TimePoint now, bool has_room);
+  // Records how many bytes of data `replica` can hold, if it is this node or a voter.
+  void NoteMemory(const ReplicaKey& replica, int64_t capacity, const raft::VoterSet& voters);
+  // Returns the least that any of `voters` has reported, or 0 if none has.
+  int64_t SmallestMemory(const raft::VoterSet& voters) const;
   // Records whether `replica` is still loading its metadata.
   void NoteLoading(const ReplicaKey& replica, bool is_loading);
   bool IsLoading(const ReplicaKey& replica) const { return loading_.contains(replica); }
@@ -89,6 +93,7 @@ class KnownPeers {
   std::map<NodeId, LevelRange> levels_;        // of voters
   std::map<ReplicaKey, NotedDisk> disks_;
   std::map<ReplicaKey, KafkaProfile> profiles_;
+  std::map<NodeId, int64_t> memory_capacities_;
   std::set<ReplicaKey> loading_;
   std::set<ReplicaKey> exposed_;
   AddressFailures address_failures_;

@@ -74,6 +74,7 @@ class Node::Appender : public controller::LogAppender {
   absl::Status CheckGrowth() const override {
     return node_.disk_space_.CheckGrowth(node_.config_.raft.self, core_.voters());
   }
+  controller::Room room() const override { return node_.MeasureRoom(); }
   void ConfirmLeadership(const std::function<void(const absl::Status&)>& done) override {
     node_.read_offsets_.ConfirmAtEndOfTurn(done);
   }
@@ -213,6 +214,8 @@ Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Rand
       });
   peers_.NoteProfile(config_.raft.self, promotions_.profile(), core_.voters());
   executor_.SetProfile(promotions_.profile(), promotions_.asks_to_vote());
+  executor_.SetMemoryCapacity(config_.memory_capacity);
+  peers_.NoteMemory(config_.raft.self, config_.memory_capacity, core_.voters());
   SetMayBeUnused(promotions_.profile().has_value());
   executor_.SetExposed(config_.is_exposed);
   if (!core_.snapshots().empty()) {

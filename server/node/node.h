@@ -57,6 +57,7 @@ struct NodeConfig {
   SnapshotConfig snapshots;
   PinnedPagesLimits pinned_pages;
   DiskSpaceConfig disk_space;
+  int64_t memory_capacity = 0;  // the bytes that data can take; 0 if it is unknown
   size_t recent_batches_max_bytes = 32 << 20;
   size_t apply_max_bytes = 4 << 20;  // batch bytes applied in one step
   // Client writes wait while more than this is not durable.
@@ -160,6 +161,7 @@ class Node {
   void Step(Now now, raft::Event event);
 
   // --- disks (node_disks.cc) ---
+  controller::Room MeasureRoom() const;
   void MaybeMeasureDisk(Now now);
   void OnDiskMeasured(Now now, const absl::StatusOr<DiskSpace>& space);
   void MaybeLetOthersLead(Now now);

@@ -20,6 +20,17 @@ bool Node::is_read_only() const {
   return core_.is_leader() && !disk_space_.CheckGrowth(config_.raft.self, core_.voters()).ok();
 }
 
+controller::Room Node::MeasureRoom() const {
+  controller::Room room{.memory_capacity = peers_.SmallestMemory(core_.voters()),
+                        .disk_size = disk_space_.space().size_bytes};
+  if (is_read_only()) {
+    room.spare_disk = 0;
+  } else if (disk_space_.level() == DiskLevel::kLow) {
+    room.spare_disk = disk_space_.spare_bytes();
+  }
+  return room;
+}
+
 void Node::NoteDisk(Now now, const ReplicaKey& replica, raft::DiskState disk) {
   peers_.NoteDisk(now.now, replica, disk);
 }

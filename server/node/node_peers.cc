@@ -29,6 +29,7 @@ void Node::HandleRaftRequest(Now now, raft::RaftRequest request,
       if (is_voter) {
         disk_space_.NoteVoter(header.sender, fetch->disk != raft::DiskState::kNoRoom);
       }
+      peers_.NoteMemory(header.sender, fetch->memory_capacity, core_.voters());
       peers_.NoteLoading(header.sender, fetch->is_loading);
       peers_.NoteExposed(header.sender, header.is_exposed);
       peers_.NoteProfile(header.sender, fetch->kafka_profile, core_.voters());

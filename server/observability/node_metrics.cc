@@ -79,7 +79,7 @@ std::optional<ControllerMetrics> AskController(Now now, const Node& node) {
   numbers.view.set_active_controller(true);
   *numbers.view.mutable_data_plane() =
       DescribeDataPlane(image, *liveness, node.active_controller().generation());
-  node.active_controller().DescribeServices(now, image, *numbers.view.mutable_data_plane());
+  node.active_controller().DescribeDuties(now, image, *numbers.view.mutable_data_plane());
   for (const auto& [id, broker] : image.brokers().brokers) {
     ++numbers.brokers[ShownStateOf(image, *broker)];
     if (const std::optional<Offset> applied = liveness->AppliedOffset(id)) {

@@ -80,7 +80,8 @@ func TestQuotaNeedsNoUpkeep(t *testing.T) {
 	ok(neighbour.Put(ctx, "key", value))(t)
 	requireEqual(t, "alarms", len(ok(client.AlarmList(ctx))(t).Alarms), 0)
 
-	for i := range 20 * quota / size {
+	// The last of these wait for a trim, because the history would exceed the tenant's estimate.
+	for i := range 3 * quota / size {
 		ok(client.Put(ctx, fmt.Sprint(i%stored), value))(t)
 	}
 	cluster.Eventually(t, "the history is trimmed", func() error {

@@ -245,6 +245,7 @@ constexpr std::array<std::string_view, kMarkCount> kNames = {
     "tenant_revision_sliced",
     "tenant_revision_continued",
     "tenant_revision_raised",
+    "tenant_cut_for_room",
     "tenant_watch_blocked",
     "tenant_watch_progress",
     "tenant_watch_events",

@@ -253,6 +253,7 @@ enum class Mark : size_t {
   kTenantRevisionSliced,
   kTenantRevisionContinued,
   kTenantRevisionRaised,
+  kTenantCutForRoom,
   kTenantWatchBlocked,
   kTenantWatchProgress,
   kTenantWatchEvents,

@@ -88,6 +88,7 @@ struct SimOptions {
   Duration wall_clock_lead{};  // added to all wall clocks
   int64_t etcd_slice = 1'000;
   int32_t tenant_slice = 2'000;
+  int64_t memory_capacity = 0;
   int64_t max_clock_fault_ppm = 1'000'000;  // bounds the drift that the nemesis causes
   int first_broker_id = 0;
   int filtered_subscribers = 0;

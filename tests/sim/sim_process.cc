@@ -51,6 +51,7 @@ NodeConfig MakeNodeConfig(const World& world, const SimController& machine, uint
   // Longer than anybody retries, on the fastest clock.
   config.controller.requests.max_age_ms = kRequestRetention.count();
   config.controller.max_pending_replies = options.max_pending_replies;
+  config.memory_capacity = options.memory_capacity;
   config.controller.tenant_slice = options.tenant_slice;
   config.snapshots = {.max_log_bytes = options.snapshots.max_log_bytes,
                       .max_interval = options.snapshots.max_interval,

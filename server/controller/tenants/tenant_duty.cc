@@ -17,7 +17,7 @@ TenantDuty::TenantDuty(const ControllerConfig& config, uint64_t generation, Plan
       plan_(plan),
       replies_(replies),
       leases_(plan, generation, config.tenant_slice),
-      upkeep_(plan, generation, config.tenant_slice) {}
+      upkeep_(plan, room_, generation, config.tenant_slice) {}
 
 void TenantDuty::Start(TimePoint now) {
   for (const auto& [id, tenant] : plan_.latest()->tenants().by_id) {
@@ -30,6 +30,17 @@ void TenantDuty::Stop() {
   leases_.Clear();
   upkeep_.Clear();
   senders_.clear();
+  next_room_update_ = {};
+}
+
+void TenantDuty::UpdateRoom(TimePoint now) {
+  if (now < next_room_update_ || plan_.latest()->tenants().by_id.empty()) {
+    return;
+  }
+  next_room_update_ = now + TenantUpkeep::kVisitInterval;
+  for (const TenantId id : room_.Update(*plan_.latest(), plan_.log().room())) {
+    upkeep_.Note(now, id);
+  }
 }
 
 void TenantDuty::HandleWrites(Now now, const v1::ForwardWritesRequest& request,
@@ -54,8 +65,10 @@ void TenantDuty::HandleWrites(Now now, const v1::ForwardWritesRequest& request,
 
 void TenantDuty::ExecuteBatch(Now now, const v1::ForwardWritesRequest& request, Sender& sender,
                               v1::ForwardWritesResponse& response) {
-  tenants::WriteRules rules{.has_disk = plan_.log().CheckGrowth().ok(),
-                            .slice = tenants::SliceAtLevel(*plan_.latest(), config_.tenant_slice)};
+  UpdateRoom(now.now);
+  const tenants::WriteRules rules{
+      .has_disk = plan_.log().CheckGrowth().ok(),
+      .slice = tenants::SliceAtLevel(*plan_.latest(), config_.tenant_slice)};
   std::map<TenantId, std::vector<int>> by_tenant;
   for (int i = 0; i < request.writes_size(); ++i) {
     by_tenant[request.writes(i).tenant_id()].push_back(i);
@@ -69,7 +82,7 @@ void TenantDuty::ExecuteBatch(Now now, const v1::ForwardWritesRequest& request, 
     sender.last_tenant = at->first;
     const int64_t end = std::max<int64_t>(total - of_tenant, 0);
     for (const int index : at->second) {
-      if (total <= end || MustWait(request.writes(index))) {
+      if (total <= end || MustWait(now, request.writes(index))) {
         break;
       }
       total -= ExecuteWrite(now, request, index, rules, response);
@@ -77,16 +90,25 @@ void TenantDuty::ExecuteBatch(Now now, const v1::ForwardWritesRequest& request, 
   }
 }
 
-bool TenantDuty::MustWait(const v1::TenantWrite& write) const {
+bool TenantDuty::MustWait(Now now, const v1::TenantWrite& write) {
   const tenants::Tenant* tenant = plan_.latest()->tenants().Find(write.tenant_id());
-  return tenant != nullptr && tenant->Serves(generation_) && tenant->open.has_value();
+  if (tenant == nullptr || !tenant->Serves(generation_)) {
+    return false;
+  }
+  const bool waits = tenant->open.has_value() ||
+                     (write.has_transaction() && room_.MustSlow(*plan_.latest(), *tenant));
+  if (waits) {
+    upkeep_.Note(now.now, tenant->id());
+  }
+  return waits;
 }
 
 int64_t TenantDuty::ExecuteWrite(Now now, const v1::ForwardWritesRequest& request, int index,
-                                 const tenants::WriteRules& rules,
-                                 v1::ForwardWritesResponse& response) {
+                                 tenants::WriteRules rules, v1::ForwardWritesResponse& response) {
   constexpr int64_t kWorkOfWrite = 4;
   const v1::TenantWrite& write = request.writes(index);
+  const tenants::Tenant* tenant = plan_.latest()->tenants().Find(write.tenant_id());
+  rules.has_memory = tenant == nullptr || room_.MayGrow(*plan_.latest(), *tenant);
   tenants::WriteDecision decision =
       tenants::DecideWrite(*plan_.latest(), generation_, rules, write);
   decision.outcome.set_process(request.process());
@@ -142,6 +164,7 @@ void TenantDuty::BeforeAppend(Now now, const CommandRequest& /*command*/,
 }
 
 void TenantDuty::HandleTimer(Now now) {
+  UpdateRoom(now.now);
   upkeep_.HandleTimer(now);
   leases_.HandleTimer(now, [&](TenantId id) { upkeep_.NoteWrite(now.now, id); });
 }

@@ -9,6 +9,7 @@
 #include "kvorum/v1/raft.pb.h"
 #include "server/controller/deferred_replies.h"
 #include "server/controller/tenants/tenant_leases.h"
+#include "server/controller/tenants/tenant_room.h"
 #include "server/controller/tenants/tenant_upkeep.h"
 #include "server/leader/leader_duty.h"
 #include "server/leader/plan.h"
@@ -37,6 +38,11 @@ class TenantDuty final : public LeaderDuty {
   void HandleLeases(Now now, const v1::ReadBarrierRequest& request,
                     v1::ReadBarrierResponse response, Done<v1::ReadBarrierResponse> done);
 
+  // Adds the use of memory and disk to `status`.
+  void Describe(const MetadataImage& image, v1::DataPlaneStatus& status) const {
+    DescribeRoom(image, plan_.log().room(), status);
+  }
+
   void Start(TimePoint now) override;
   void Stop() override;
   void BeforeAppend(Now now, const CommandRequest& command,
@@ -50,18 +56,22 @@ class TenantDuty final : public LeaderDuty {
     TenantId last_tenant = 0;  // its next batch starts with the tenant after this one
   };
 
+  // Does nothing if the last update is recent. The node's other timers call it often enough.
+  void UpdateRoom(TimePoint now);
   void ExecuteBatch(Now now, const v1::ForwardWritesRequest& request, Sender& sender,
                     v1::ForwardWritesResponse& response);
-  // Returns true if the write cannot be decided yet.
-  bool MustWait(const v1::TenantWrite& write) const;
+  // Returns true if the write must wait for an open revision or for a trim.
+  bool MustWait(Now now, const v1::TenantWrite& write);
   // Returns the work that the write has cost.
   int64_t ExecuteWrite(Now now, const v1::ForwardWritesRequest& request, int index,
-                       const tenants::WriteRules& rules, v1::ForwardWritesResponse& response);
+                       tenants::WriteRules rules, v1::ForwardWritesResponse& response);
 
   const ControllerConfig& config_;
   const uint64_t generation_;
   Plan& plan_;
   DeferredReplies& replies_;
+  TenantRoom room_;
+  TimePoint next_room_update_;
   TenantLeases leases_;
   TenantUpkeep upkeep_;
   std::map<uint64_t, Sender> senders_;  // by process, in this epoch

@@ -91,7 +91,7 @@ std::optional<v1::MetadataRecord> TenantUpkeep::Visit(Now now, const Tenant& ten
 
 std::optional<v1::MetadataRecord> TenantUpkeep::Shorten(const Tenant& tenant, Ages& ages) const {
   const Keyspace& keyspace = tenant.keyspace;
-  const int64_t limit = tenant.settings->max_history_bytes();
+  const int64_t limit = room_.HistoryLimit(tenant);
   const int64_t excess = keyspace.history_bytes() - (limit - limit / 10);
   ages.is_cutting = keyspace.history_bytes() > limit || (ages.is_cutting && excess > 0);
   Revision first_young = std::min(ages.old + 1, keyspace.revision());

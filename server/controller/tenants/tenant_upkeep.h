@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "server/base/time.h"
+#include "server/controller/tenants/tenant_room.h"
 #include "server/leader/deadlines.h"
 #include "server/leader/plan.h"
 #include "server/metadata/tenants/tenant.h"
@@ -23,8 +24,8 @@ class TenantUpkeep {
   static constexpr Duration kVisitInterval = std::chrono::milliseconds(250);
 
   // One record applies or drops about `slice` changes.
-  TenantUpkeep(Plan& plan, uint64_t generation, int32_t slice)
-      : plan_(plan), generation_(generation), slice_(slice) {}
+  TenantUpkeep(Plan& plan, const TenantRoom& room, uint64_t generation, int32_t slice)
+      : plan_(plan), room_(room), generation_(generation), slice_(slice) {}
 
   // Schedules a visit of the tenant, unless one is scheduled.
   void Note(TimePoint due, TenantId id);
@@ -55,6 +56,7 @@ class TenantUpkeep {
                                   int64_t excess) const;
 
   Plan& plan_;
+  const TenantRoom& room_;
   const uint64_t generation_;
   const int32_t slice_;
   Offset appended_end_;

@@ -30,7 +30,8 @@ struct FrontConfig {
   int max_txn_operations = 128;
   // The work of one call before the next tenant's turn, in keys or in 256 bytes that are copied.
   int64_t slice = 1'000;
-  BudgetRegistry* budgets = nullptr;  // optional
+  size_t budget_bytes = size_t{256} << 20;  // for calls, for responses and for watches
+  BudgetRegistry* budgets = nullptr;        // optional
 };
 
 // The parts of a committed image that the front needs. It holds no others, so that the node can

@@ -15,6 +15,7 @@
 #include "server/metadata/acls/acl_filter.h"
 #include "server/metadata/credentials/credentials_commands.h"
 #include "server/metadata/request_checks.h"
+#include "server/metadata/tenants/memory_use.h"
 #include "server/metadata/tenants/tenant_writes.h"
 
 namespace kvorum {
@@ -161,6 +162,8 @@ v1::TenantInfo DescribeTenant(const v1::TenantRecord& settings, const tenants::K
   info.set_bytes(keyspace.bytes());
   info.set_history_bytes(keyspace.history_bytes());
   info.set_lease_count(static_cast<int64_t>(keyspace.leases().size()));
+  info.set_memory_at_limits(tenants::MemoryAtLimits(settings));
+  info.set_disk_at_limits(tenants::DiskAtLimits(settings));
   return info;
 }
 

@@ -7,6 +7,7 @@
 #include "server/base/check.h"
 #include "server/base/crc32c.h"
 #include "server/metadata/entity_hash.h"
+#include "server/metadata/tenants/memory_use.h"
 #include "server/metadata/tenants/tenant.h"
 #include "server/metadata/tenants/tenant_credentials.h"
 #include "server/metadata/thing_change.h"
@@ -49,7 +50,11 @@ void TenantsImage::ChangeTenant(TenantId id, Offset offset, const Change& change
   *slot = tenant;
   state_hash -= tenant->Hash();
   lease_count -= tenant->keyspace.leases().size();
+  key_memory -= tenants::MemoryOfKeys(tenant->keyspace);
+  history_memory -= tenants::MemoryOfHistory(tenant->keyspace);
   change(*tenant);
+  key_memory += tenants::MemoryOfKeys(tenant->keyspace);
+  history_memory += tenants::MemoryOfHistory(tenant->keyspace);
   state_hash += tenant->Hash();
   lease_count += tenant->keyspace.leases().size();
 }

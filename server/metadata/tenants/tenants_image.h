@@ -43,6 +43,8 @@ struct TenantsImage {
   PersistentMap<int32_t, std::string> member_urls;  // by node id
   size_t credential_count = 0;  // of the tenants for which HasCredential is true
   size_t lease_count = 0;
+  int64_t key_memory = 0;  // see memory_use.h
+  int64_t history_memory = 0;
   size_t password_count = 0;
   uint64_t settings_hash = 0;   // changes with any tenant's settings or bindings
   int64_t applied_changes = 0;  // counts the work of replays; not part of the state

@@ -127,7 +127,7 @@ void ServiceWorld::StopController(double seconds) {
 
 v1::DataPlaneStatus ServiceWorld::Status() const {
   v1::DataPlaneStatus status;
-  controller_.DescribeServices(now_, *committed_, status);
+  controller_.DescribeDuties(now_, *committed_, status);
   return status;
 }
 

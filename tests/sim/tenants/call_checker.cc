@@ -61,7 +61,7 @@ bool CallChecker::Explains(const CallStart& start, size_t index, const EtcdReque
   }
   const ExpectedReply expected = ExpectReply(*start.tenant, states[index], request);
   if (expected.grows && actual.status == ToStatus(etcd::Error::kNoSpace)) {
-    return world_.log.marks().Count(Mark::kDiskFilled) > 0;
+    return MayLackRoom(world_);
   }
   if (expected.status != actual.status || expected.revision != actual.revision ||
       expected.body.SerializeAsString() != actual.body.SerializeAsString()) {

@@ -15,6 +15,10 @@ bool HasWriteTag(const GhostBatch& batch) {
 
 }  // namespace
 
+bool MayLackRoom(const World& world) {
+  return world.options.memory_capacity > 0 || world.log.marks().Count(Mark::kDiskFilled) > 0;
+}
+
 int64_t TenantTimeline::HistoryBytes(int64_t revision) const {
   constexpr int64_t kBytesPerChange = 80;
   int64_t bytes = 0;
@@ -219,10 +223,11 @@ void TenantModel::TakeCompaction(const GhostBatch& batch,
     state.requested_effect = EffectOfCompaction(record.compacted());
   } else if (record.compacted() > state.compacted) {
     const int64_t limit = state.settings->max_history_bytes();
-    KVORUM_CHECK(tenant.HistoryBytes(record.compacted() - 1) > limit - limit / 10,
+    const bool is_for_limit = tenant.HistoryBytes(record.compacted() - 1) > limit - limit / 10;
+    KVORUM_CHECK(is_for_limit || MayLackRoom(world_),
                  "invariant 61 TenantHistory: {} is compacted to {}, further than its limit needs",
                  tenant.name(), record.compacted());
-    world_.log.Hit(Mark::kTenantCompactedAutomatically);
+    world_.log.Hit(is_for_limit ? Mark::kTenantCompactedAutomatically : Mark::kTenantCutForRoom);
   }
   state.compacted = record.compacted();
   state.trimmed = record.trimmed();

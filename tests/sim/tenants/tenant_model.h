@@ -53,6 +53,9 @@ struct TenantTimeline {
   int64_t HistoryBytes(int64_t revision) const;
 };
 
+// Returns true if the leader may have been short of memory or disk so far.
+bool MayLackRoom(const World& world);
+
 // The highest revision that each tenant has had in any generation, by its base revision.
 using UsedRevisions = std::map<uint64_t, std::map<int64_t, int64_t>>;
 

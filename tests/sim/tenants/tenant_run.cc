@@ -39,6 +39,7 @@ SimOptions DrawGeneration(const SimOptions& run, uint64_t generation, int64_t ge
     options.snapshots.max_kept = 1;
     options.snapshots.chunk_bytes = 16 << 10;
   }
+  options.memory_capacity = random.OneIn(1, 8) ? LogUniform(random, 10'000, 200'000) : 0;
   return options;
 }
 

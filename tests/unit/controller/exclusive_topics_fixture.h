@@ -81,7 +81,7 @@ class ExclusiveTopicsFixture : public ControllerFixture {
   }
   v1::DataPlaneStatus Problems() {
     v1::DataPlaneStatus status;
-    controller().DescribeServices(now, *committed, status);
+    controller().DescribeDuties(now, *committed, status);
     return status;
   }
   int32_t LeadersOn(int32_t id) const { return committed->topics().LoadOf(BrokerId(id)).leaders; }

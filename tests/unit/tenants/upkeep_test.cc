@@ -22,7 +22,7 @@ class TenantUpkeepTest : public TenantWorld, private controller::LogAppender {
   // Leads the world's image for `span`, from a fresh start.
   void Lead(Duration span, uint64_t generation = 0) {
     controller::Plan plan(*this, 0, Duration::zero());
-    controller::TenantUpkeep upkeep(plan, generation, kSlice);
+    controller::TenantUpkeep upkeep(plan, room_, generation, kSlice);
     Now now{.wall_ms = 1'735'689'601'000};
     plan.Start(now, Epoch(1), world_.shared_image());
     for (const auto& entry : world_.image().tenants().by_id) {
@@ -44,6 +44,7 @@ class TenantUpkeepTest : public TenantWorld, private controller::LogAppender {
     }
   }
 
+  controller::TenantRoom room_;
   bool is_idle_ = false;
   int64_t largest_step_ = 0;  // in changed keys
 
@@ -94,6 +95,16 @@ TEST_F(TenantUpkeepTest, AnEmptyRevisionReleasesALargeDeletionInSlices) {
   EXPECT_EQ(keyspace().history_bytes(), 0);
   EXPECT_EQ(largest_step_, 2 * kSlice);
   EXPECT_TRUE(is_idle_);
+}
+
+TEST_F(TenantUpkeepTest, AFullDiskReleasesDeletedValuesWhateverTheLimit) {
+  ASSERT_EQ(Put("a", std::string(1 << 20, 'v')), v1::TENANT_ERROR_NONE);
+  ASSERT_EQ(Delete("a"), v1::TENANT_ERROR_NONE);
+  room_.Update(world_.image(), {.spare_disk = 0});
+  Lead(seconds(4));
+  EXPECT_GT(keyspace().history_bytes(), 1 << 20);
+  Lead(seconds(6));
+  EXPECT_EQ(keyspace().history_bytes(), 0);
 }
 
 TEST_F(TenantUpkeepTest, ANewLeaderCompletesAnOpenRevision) {

@@ -1,0 +1,123 @@
+#include "server/controller/tenants/tenant_room.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/metadata/tenants/memory_use.h"
+
+namespace kvorum::controller {
+namespace {
+
+// From this share of the capacity on, tenants with more than an equal part get no new keys.
+constexpr int64_t kPercentForLargeTenants = 90;
+constexpr int64_t kPercentForAllTenants = 95;
+// Cutting a smaller history would free next to nothing, and still cancel its clients' watches.
+constexpr int64_t kUncutHistoryBytes = 64 << 10;
+
+// Returns the memory of all data but the histories.
+int64_t MemoryOfLiveData(const MetadataImage& image) {
+  constexpr int64_t kPerEntry = 330;
+  constexpr int64_t kPerPartition = 400;
+  const EntryUsage& entries = image.entries().total;
+  return image.tenants().key_memory + tenants::WithSizeClasses(entries.bytes) +
+         entries.count * kPerEntry +
+         static_cast<int64_t>(image.topics().partition_count) * kPerPartition;
+}
+
+int64_t CountTenants(const MetadataImage& image) {
+  return std::max<int64_t>(static_cast<int64_t>(image.tenants().by_id.size()), 1);
+}
+
+// Returns the highest level to which the larger `sizes` can be cut so that all fit into `room`.
+// REQUIRES: their sum exceeds `room`.
+int64_t FindWaterLevel(std::vector<int64_t> sizes, int64_t room) {
+  std::ranges::sort(sizes);
+  auto larger = static_cast<int64_t>(sizes.size());
+  for (auto size = sizes.begin(); *size * larger <= room; ++size, --larger) {
+    room -= *size;
+  }
+  return room / larger;
+}
+
+}  // namespace
+
+std::vector<TenantId> TenantRoom::Update(const MetadataImage& image, const Room& room) {
+  capacity_ = room.memory_capacity;
+  int64_t for_histories = room.spare_disk;
+  int64_t uncut = kUncutHistoryBytes;
+  if (capacity_ > 0) {
+    // Histories may take half of what the keys leave, because a snapshot in progress also holds
+    // the changes that were trimmed meanwhile. They are cut a quarter below that.
+    const int64_t left = capacity_ * kPercentForLargeTenants / 100 - MemoryOfLiveData(image);
+    for_histories = std::min(for_histories, std::max<int64_t>(left, 0) * 3 / 8);
+    uncut = std::min(uncut, capacity_ / 64 / CountTenants(image));
+  }
+  level_ = kNoLevel;
+  if (image.tenants().history_memory <= for_histories) {
+    return {};
+  }
+  std::vector<int64_t> sizes;
+  for (const auto& [id, tenant] : image.tenants().by_id) {
+    sizes.push_back(tenants::MemoryOfHistory(tenant->keyspace));
+  }
+  level_ = std::max(FindWaterLevel(std::move(sizes), for_histories), uncut);
+  std::vector<TenantId> above;
+  for (const auto& [id, tenant] : image.tenants().by_id) {
+    if (tenants::MemoryOfHistory(tenant->keyspace) > level_) {
+      above.push_back(id);
+    }
+  }
+  return above;
+}
+
+int64_t TenantRoom::HistoryLimit(const tenants::Tenant& tenant) const {
+  const int64_t limit = tenant.settings->max_history_bytes();
+  const int64_t memory = tenants::MemoryOfHistory(tenant.keyspace);
+  if (memory <= level_) {
+    return limit;
+  }
+  const double kept = static_cast<double>(level_) / static_cast<double>(memory);
+  return std::min(
+      limit, static_cast<int64_t>(kept * static_cast<double>(tenant.keyspace.history_bytes())));
+}
+
+bool TenantRoom::MustSlow(const MetadataImage& image, const tenants::Tenant& tenant) const {
+  const tenants::Keyspace& keyspace = tenant.keyspace;
+  if (keyspace.history_bytes() <= HistoryLimit(tenant)) {
+    return false;
+  }
+  const bool exceeds_estimate =
+      keyspace.history_bytes() > tenant.settings->max_history_bytes() &&
+      tenants::MemoryOfKeys(keyspace) + tenants::MemoryOfHistory(keyspace) >
+          tenants::MemoryAtLimits(*tenant.settings);
+  const int64_t for_histories = (capacity_ - MemoryOfLiveData(image)) / 2;
+  const bool exceeds_memory =
+      capacity_ > 0 && image.tenants().history_memory > for_histories &&
+      tenants::MemoryOfHistory(keyspace) > for_histories / CountTenants(image);
+  return exceeds_estimate || exceeds_memory;
+}
+
+bool TenantRoom::MayGrow(const MetadataImage& image, const tenants::Tenant& tenant) const {
+  const int64_t for_large = capacity_ * kPercentForLargeTenants / 100;
+  const bool is_large = tenants::MemoryOfKeys(tenant.keyspace) > for_large / CountTenants(image);
+  return capacity_ == 0 ||
+         MemoryOfLiveData(image) < (is_large ? for_large : capacity_ * kPercentForAllTenants / 100);
+}
+
+void DescribeRoom(const MetadataImage& image, const Room& room, v1::DataPlaneStatus& status) {
+  if (image.tenants().by_id.empty()) {
+    return;
+  }
+  v1::DataPlaneStatus::Room& out = *status.mutable_room();
+  out.set_memory_capacity(room.memory_capacity);
+  out.set_key_memory(MemoryOfLiveData(image));
+  out.set_history_memory(image.tenants().history_memory);
+  out.set_disk_size(room.disk_size);
+  for (const auto& [name, id] : image.tenants().by_name) {
+    const v1::TenantRecord& settings = *image.tenants().Find(id)->settings;
+    out.set_memory_at_limits(out.memory_at_limits() + tenants::MemoryAtLimits(settings));
+    out.set_disk_at_limits(out.disk_at_limits() + tenants::DiskAtLimits(settings));
+  }
+}
+
+}  // namespace kvorum::controller

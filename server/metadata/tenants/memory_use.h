@@ -1,0 +1,40 @@
+#pragma once
+
+#include <cstdint>
+
+#include "kvorum/v1/record.pb.h"
+#include "server/metadata/tenants/keyspace.h"
+
+// The memory and the disk that a tenant takes, in bytes. The figures hold for the leader, which has
+// the trees of two images. docs/operations/sizing.md has the measurements.
+namespace kvorum::tenants {
+
+// The allocator's size classes add up to a quarter.
+constexpr int64_t WithSizeClasses(int64_t bytes) { return bytes + bytes / 4; }
+
+inline int64_t MemoryOfKeys(const Keyspace& keyspace) {
+  constexpr size_t kPerKey = 64;
+  constexpr size_t kPerLease = 400;
+  return WithSizeClasses(keyspace.bytes()) +
+         static_cast<int64_t>(keyspace.keys().size() * kPerKey +
+                              keyspace.leases().size() * kPerLease);
+}
+
+inline int64_t MemoryOfHistory(const Keyspace& keyspace) {
+  constexpr size_t kPerLandmark = 160;
+  return WithSizeClasses(keyspace.history_bytes()) +
+         static_cast<int64_t>(keyspace.landmarks().size() * kPerLandmark);
+}
+
+// The keys count twice, because a snapshot or a young history can hold their earlier values. The
+// chart's memory request uses the same factors.
+inline int64_t MemoryAtLimits(const v1::TenantRecord& settings) {
+  return WithSizeClasses(2 * settings.max_bytes() + settings.max_history_bytes());
+}
+
+// This covers two snapshots, their log, the next snapshot and RocksDB's compaction.
+inline int64_t DiskAtLimits(const v1::TenantRecord& settings) {
+  return 8 * (settings.max_bytes() + settings.max_history_bytes());
+}
+
+}  // namespace kvorum::tenants
