@@ -195,6 +195,16 @@ groups:
           description: >-
             At the limit, writes that grow this tenant fail. Run `kvorumctl tenant list`, and delete keys or raise the limit.
 
+      - alert: KvorumMemoryFilling
+        expr: max by (job, namespace) (kvorum_memory_keys_bytes / kvorum_memory_capacity_bytes) >= 0.75
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorummemoryfilling
+          summary: "{{ $labels.job }}: keys use {{ $value | humanizePercentage }} of the controllers' memory for data"
+          description: >-
+            From 90%, tenants cannot add keys. Run `kvorumctl tenant list`, and delete keys or add memory.
+
       - alert: KvorumTenantHistoryShort
         # The leader compacts a full history to 90% of its limit. A smaller one is short because it is new, or because a
         # client has compacted it.

@@ -290,6 +290,11 @@ void AddController(const NodeMetrics& node, MetricSnapshot& page) {
   page.Add("kvorum_offline_partitions", ToDouble(topics.count(PartitionTrait::kLeaderless)));
   const v1::DataPlaneStatus& data_plane = node.controller->view.data_plane();
   AddServiceMetrics(data_plane, page);
+  if (data_plane.has_room()) {
+    page.Add("kvorum_memory_capacity_bytes", ToDouble(data_plane.room().memory_capacity()));
+    page.Add("kvorum_memory_keys_bytes", ToDouble(data_plane.room().key_memory()));
+    page.Add("kvorum_memory_history_bytes", ToDouble(data_plane.room().history_memory()));
+  }
   page.Add("kvorum_under_replicated_partitions",
            ToDouble(data_plane.under_replicated_partition_count()));
   page.Add("kvorum_under_min_isr_partitions", ToDouble(data_plane.under_min_isr_partition_count()));

@@ -242,6 +242,19 @@ tests:
         eval_time: 21m
         exp_samples: [{labels: '{alertname="KvorumTenantHistoryShort"}', value: 1}]
 
+  - name: keys fill the memory
+    interval: 1m
+    input_series:
+      - *up
+      - *active
+      - {series: 'kvorum_memory_keys_bytes{job="kvorum",instance="a"}', values: '70+0x9 80+0x20'}
+      - {series: 'kvorum_memory_capacity_bytes{job="kvorum",instance="a"}', values: '100+0x30'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 14m, exp_samples: []}
+      - expr: *firing
+        eval_time: 16m
+        exp_samples: [{labels: '{alertname="KvorumMemoryFilling"}', value: 1}]
+
   - name: a disk becomes slow, then all of them
     interval: 1m
     input_series:

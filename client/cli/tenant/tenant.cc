@@ -73,7 +73,10 @@ ExitCode FinishWithTenantCost(const CommandContext& context, const Result<Respon
                               const std::string& done) {
   const ExitCode code = FinishTenantWrite(context, answer, done);
   if (answer.ok() && !context.json()) {
-    context.out << TenantCostText(answer->tenant().limits()) << "\n";
+    context.out << TenantCostText(answer->tenant()) << "\n";
+    if (const auto quorum = context.client->DescribeQuorumOfLeader(); quorum.ok()) {
+      context.err << OvercommitText(quorum->data_plane().room());
+    }
   }
   return code;
 }

@@ -50,15 +50,35 @@ std::string TenantCountText(int64_t count, std::string_view noun) {
   return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
-std::string TenantCostText(const v1::TenantLimits& limits) {
-  // The chart's memory request uses the same factors.
-  const int64_t memory = limits.max_bytes() / 2 * 5 + limits.max_history_bytes() / 4 * 5;
-  return fmt::format(
-      "The limits are {} of keys, {} of history and {}.\n"
-      "At these limits, each controller needs about {} of memory and {} of disk for the tenant.",
-      TenantSizeText(limits.max_bytes()), TenantSizeText(limits.max_history_bytes()),
-      TenantCountText(limits.max_leases(), "lease"), TenantSizeText(memory),
-      TenantSizeText(8 * (limits.max_bytes() + limits.max_history_bytes())));
+std::string TenantCostText(const v1::TenantInfo& tenant) {
+  const v1::TenantLimits& limits = tenant.limits();
+  std::string text = fmt::format(
+      "The limits are {} of keys, {} of history and {}.", TenantSizeText(limits.max_bytes()),
+      TenantSizeText(limits.max_history_bytes()), TenantCountText(limits.max_leases(), "lease"));
+  if (tenant.memory_at_limits() > 0) {
+    text += fmt::format(
+        "\nAt these limits, each controller needs about {} of memory and {} of disk for the "
+        "tenant.",
+        TenantSizeText(tenant.memory_at_limits()), TenantSizeText(tenant.disk_at_limits()));
+  }
+  return text;
+}
+
+std::string OvercommitText(const v1::DataPlaneStatus::Room& room) {
+  std::string text;
+  const auto compare = [&text](std::string_view resource, int64_t needed, int64_t present) {
+    if (present > 0 && needed > present) {
+      text += fmt::format(
+          "Warning: at their limits, all tenants need {} of {}, but only {} is there for data.\n",
+          TenantSizeText(needed), resource, TenantSizeText(present));
+    }
+  };
+  compare("memory", room.memory_at_limits(), room.memory_capacity());
+  compare("disk", room.disk_at_limits(), room.disk_size());
+  return text.empty() ? text
+                      : text +
+                            "If they grow that far, histories are cut, and then new keys are "
+                            "refused. `kvorumctl status` warns before that.\n";
 }
 
 void PrintTenantTable(std::ostream& out, const v1::ListTenantsResponse& list) {

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "kvorum/v1/quorum.pb.h"
 #include "kvorum/v1/tenant.pb.h"
 
 namespace kvorum::client::cli {
@@ -16,7 +17,9 @@ std::string TenantSizeText(int64_t bytes);
 std::string TenantCountText(int64_t count, std::string_view noun);
 
 // Returns the limits, and the memory and the disk that each controller needs for a full tenant.
-std::string TenantCostText(const v1::TenantLimits& limits);
+std::string TenantCostText(const v1::TenantInfo& tenant);
+// Returns lines that warn if all limits together exceed the memory or the disk, or else nothing.
+std::string OvercommitText(const v1::DataPlaneStatus::Room& room);
 
 void PrintTenantTable(std::ostream& out, const v1::ListTenantsResponse& list);
 void PrintTenantDetails(std::ostream& out, const v1::TenantInfo& tenant);

@@ -115,6 +115,21 @@ void AddStoreProblems(const v1::DataPlaneStatus& status, v1::HealthReport& repor
   }
 }
 
+void AddMemoryProblem(const v1::DataPlaneStatus::Room& room, v1::HealthReport& report) {
+  constexpr int64_t kWarningPercent = 75;
+  const int64_t percent =
+      room.memory_capacity() == 0 ? 0 : room.key_memory() * 100 / room.memory_capacity();
+  if (percent >= kWarningPercent) {
+    AddProblem(Kind::kMemoryFilling, Severity::kWarning,
+               fmt::format("Keys use {}% of the memory that the smallest voter has for data, so "
+                           "histories are short. From 90%, tenants cannot add keys.",
+                           percent),
+               "Find the largest tenants with `kvorumctl tenant list`. Delete keys, or give the "
+               "controllers more memory.",
+               report);
+  }
+}
+
 void AddBrokerProblems(const v1::DataPlaneStatus& status, v1::HealthReport& report) {
   google::protobuf::RepeatedField<int32_t> refused;
   for (const v1::DataPlaneStatus::RefusedBroker& broker : status.refused_brokers()) {
@@ -204,6 +219,7 @@ void AssessDataPlane(const v1::DataPlaneStatus& status, v1::HealthReport& report
   AddLeaseProblem(status, report);
   AddBrokerProblems(status, report);
   AddStoreProblems(status, report);
+  AddMemoryProblem(status.room(), report);
   *report.mutable_lagging_brokers() = status.lagging_brokers();
   const bool is_unavailable =
       (status.partition_count() > 0 && OnlinePartitions(status) == 0) ||

@@ -54,6 +54,7 @@ enum class Kind {
   kBrokersRejecting,
   kBrokersStalled,
   kStoreFilling,
+  kMemoryFilling,
   kBrokersRefused,
   kLocksWaiting,
 };
@@ -92,6 +93,7 @@ inline constexpr auto kKindNames = std::to_array<std::string_view>({"no_leader",
                                                                     "brokers_rejecting",
                                                                     "brokers_stalled",
                                                                     "store_filling",
+                                                                    "memory_filling",
                                                                     "brokers_refused",
                                                                     "locks_waiting"});
 static_assert(kKindNames.size() == static_cast<size_t>(Kind::kLocksWaiting) + 1);
