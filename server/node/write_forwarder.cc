@@ -40,7 +40,7 @@ void WriteForwarder::Submit(Now now, std::vector<ForwardedWrite> writes) {
     }
     const TenantId tenant = write.write.tenant_id();
     const size_t bytes = write.write.ByteSizeLong();
-    queued_[tenant].push_back(
+    flows_[tenant].queued.push_back(
         {std::move(write), tenant, bytes, now.now + ForwardedWrite::kTimeout});
   }
 }
@@ -80,6 +80,7 @@ void WriteForwarder::SettleBatch(Now now, Batch& batch) {
       const int index = result.outcome().index();
       Settle(batch, index, std::move(result));
     }
+    SlowDown(now, batch);
     Requeue(batch);
   } else if (applied_epoch > Epoch(batch.request->epoch())) {
     Requeue(batch);
@@ -98,6 +99,7 @@ void WriteForwarder::SettleBatch(Now now, Batch& batch) {
 void WriteForwarder::Settle(Batch& batch, int index, std::optional<v1::TenantWriteResult> result) {
   if (index >= 0 && std::cmp_less(index, batch.writes.size()) &&
       batch.writes[index].forwarded.done) {
+    ++flows_.at(batch.writes[index].tenant).window;
     Take(batch, index).forwarded.done(std::move(result));
   }
 }
@@ -106,11 +108,32 @@ WriteForwarder::Write WriteForwarder::Take(Batch& batch, int index) {
   Write write = std::move(batch.writes[index]);
   batch.writes[index].forwarded.done = nullptr;
   --batch.unsettled;
-  const auto in_flight = bytes_in_flight_.find(write.tenant);
-  if ((in_flight->second -= write.bytes) == 0) {
-    bytes_in_flight_.erase(in_flight);
-  }
+  Flow& flow = flows_.at(write.tenant);
+  --flow.writes_in_flight;
+  flow.bytes_in_flight -= write.bytes;
   return write;
+}
+
+void WriteForwarder::SlowDown(Now now, const Batch& batch) {
+  if (batch.unsettled == 0) {
+    return;
+  }
+  std::map<TenantId, std::pair<size_t, size_t>> counts;  // of the executed writes, and of all
+  for (const Write& write : batch.writes) {
+    auto& [executed, all] = counts[write.tenant];
+    executed += write.forwarded.done ? 0 : 1;
+    ++all;
+  }
+  for (const auto& [tenant, count] : counts) {
+    if (count.first < count.second) {
+      Flow& flow = flows_.at(tenant);
+      // Another tenant can use up one batch, so only a repeated refusal causes a pause.
+      if (count.first == 0 && flow.window == 1) {
+        flow.resume_at = now.now + kForwardingPause;
+      }
+      flow.window = std::max<size_t>(count.first, 1);
+    }
+  }
 }
 
 void WriteForwarder::Requeue(Batch& batch) {
@@ -118,8 +141,7 @@ void WriteForwarder::Requeue(Batch& batch) {
     if (batch.writes[i].forwarded.done) {
       Write write = Take(batch, i);
       write.forwarded.write = batch.request->writes(i);
-      std::deque<Write>& queue = queued_[write.tenant];
-      // The queue stays sorted by deadline.
+      std::deque<Write>& queue = flows_.at(write.tenant).queued;
       const auto at = std::ranges::lower_bound(queue, write.deadline, {}, &Write::deadline);
       queue.insert(at, std::move(write));
     }
@@ -127,12 +149,12 @@ void WriteForwarder::Requeue(Batch& batch) {
 }
 
 void WriteForwarder::ExpireQueued(Now now) {
-  for (auto at = queued_.begin(); at != queued_.end();) {
-    std::deque<Write>& queue = at->second;
+  for (auto at = flows_.begin(); at != flows_.end();) {
+    std::deque<Write>& queue = at->second.queued;
     for (; !queue.empty() && queue.front().deadline <= now.now; queue.pop_front()) {
       queue.front().forwarded.done(std::nullopt);
     }
-    at = queue.empty() ? queued_.erase(at) : std::next(at);
+    at = queue.empty() && at->second.writes_in_flight == 0 ? flows_.erase(at) : std::next(at);
   }
 }
 
@@ -168,10 +190,10 @@ void WriteForwarder::Step(Now now) {
   }
   ExpireQueued(now);
   MaybeRegister(now);
-  while (MaySendBatch() && !has_executed_locally_) {
+  while (NextBatch() <= now.now && !has_executed_locally_) {
     auto request = std::make_shared<v1::ForwardWritesRequest>();
     Batch batch;
-    if (!Fill(*request, batch)) {
+    if (!Fill(now, *request, batch)) {
       break;
     }
     ports_.read_offsets.AddressToLeader(*request->mutable_header());
@@ -201,53 +223,61 @@ void WriteForwarder::MaybeRegister(Now now) {
   }
 }
 
-bool WriteForwarder::IsBelowShare(TenantId tenant) const {
-  const auto in_flight = bytes_in_flight_.find(tenant);
-  return in_flight == bytes_in_flight_.end() || in_flight->second < kMaxTenantBytesInFlight;
+TimePoint WriteForwarder::Flow::NextSend() const {
+  const bool may_send =
+      !queued.empty() && writes_in_flight < window && bytes_in_flight < kMaxTenantBytesInFlight;
+  return may_send ? resume_at : kNever;
 }
 
-bool WriteForwarder::MaySendBatch() const {
-  if (queued_.empty() || !ports_.core.leader_id().has_value() ||
+TimePoint WriteForwarder::NextBatch() const {
+  if (flows_.empty() || !ports_.core.leader_id().has_value() ||
       (ports_.core.is_leader() &&
        !(ports_.serving_state.CheckLeads("").ok() && ports_.accepts_commands()))) {
-    return false;
+    return kNever;
   }
   const auto in_flight = std::ranges::count_if(batches_, [this](const auto& entry) {
     return Epoch(entry.second.request->epoch()) == ports_.core.epoch();
   });
-  return std::cmp_less(in_flight, kMaxBatchesInFlight) &&
-         std::ranges::any_of(queued_, [this](const auto& one) { return IsBelowShare(one.first); });
+  TimePoint next = kNever;
+  if (std::cmp_less(in_flight, kMaxBatchesInFlight)) {
+    for (const auto& [tenant, flow] : flows_) {
+      next = std::min(next, flow.NextSend());
+    }
+  }
+  return next;
 }
 
-bool WriteForwarder::Fill(v1::ForwardWritesRequest& request, Batch& batch) {
-  size_t bytes = 0;
-  for (size_t skipped = 0;
-       skipped < queued_.size() && request.writes_size() < kMaxForwardedWrites;) {
-    auto at = queued_.upper_bound(last_served_);
-    at = at == queued_.end() ? queued_.begin() : at;
-    Write& write = at->second.front();
+bool WriteForwarder::Fill(Now now, v1::ForwardWritesRequest& request, Batch& batch) {
+  std::deque<std::pair<TenantId, Flow*>> turns;
+  for (auto& [tenant, flow] : flows_) {
+    turns.emplace_back(tenant, &flow);
+  }
+  std::ranges::rotate(turns, std::ranges::find_if(turns, [this](const auto& one) {
+                        return one.first > last_served_;
+                      }));
+  for (size_t bytes = 0; !turns.empty() && request.writes_size() < kMaxForwardedWrites;
+       turns.pop_front()) {
+    const auto [tenant, flow] = turns.front();
+    if (flow->NextSend() > now.now) {
+      continue;
+    }
+    Write& write = flow->queued.front();
     if (bytes > 0 && bytes + write.bytes > kMaxForwardedBytes) {
       break;
     }
-    last_served_ = at->first;
-    if (!IsBelowShare(at->first)) {
-      ++skipped;
-      continue;
-    }
-    skipped = 0;
+    last_served_ = tenant;
     if (write.forwarded.is_cancelled != nullptr && write.forwarded.is_cancelled->is_set()) {
       write.forwarded.done(std::nullopt);
     } else {
       bytes += write.bytes;
-      bytes_in_flight_[write.tenant] += write.bytes;
+      ++flow->writes_in_flight;
+      flow->bytes_in_flight += write.bytes;
       batch.first_deadline = std::min(batch.first_deadline, write.deadline);
       *request.add_writes() = std::move(write.forwarded.write);
       batch.writes.push_back(std::move(write));
     }
-    at->second.pop_front();
-    if (at->second.empty()) {
-      queued_.erase(at);
-    }
+    flow->queued.pop_front();
+    turns.emplace_back(tenant, flow);
   }
   batch.unsettled = batch.writes.size();
   return batch.unsettled > 0;
@@ -298,14 +328,14 @@ void WriteForwarder::OnResponse(Now now, int64_t number,
 
 TimePoint WriteForwarder::NextDeadline() const {
   // The leader executes one batch of its own in each turn, so more can be waiting.
-  TimePoint next = MaySendBatch() ? last_step_.now : kNever;
+  TimePoint next = std::max(NextBatch(), last_step_.now);
   for (const auto& [number, batch] : batches_) {
     const bool can_settle = batch.response.has_value() &&
                             ports_.applier.applied_end() >= Offset(batch.response->end_offset());
     next = std::min({next, batch.first_deadline, can_settle ? last_step_.now : batch.send_at});
   }
-  for (const auto& [tenant, queue] : queued_) {
-    next = std::min(next, queue.front().deadline);
+  for (const auto& [tenant, flow] : flows_) {
+    next = std::min(next, flow.queued.empty() ? kNever : flow.queued.front().deadline);
   }
   return next;
 }

@@ -72,27 +72,41 @@ class WriteForwarder {
     std::optional<v1::ForwardWritesResponse> response;
   };
 
+  // A tenant's writes that wait or are in flight. If the leader leaves some of them unexecuted,
+  // fewer are sent at a time, so that they do not travel back and forth.
+  struct Flow {
+    std::deque<Write> queued;  // sorted by deadline
+    size_t writes_in_flight = 0;
+    size_t bytes_in_flight = 0;
+    size_t window = SIZE_MAX / 2;  // of writes in flight; it grows with each result
+    TimePoint resume_at;
+
+    // Returns when the next write may be sent, or kNever if that depends on an event.
+    TimePoint NextSend() const;
+  };
+
   void SettleTagged();
   void SettleBatch(Now now, Batch& batch);
   void Settle(Batch& batch, int index, std::optional<v1::TenantWriteResult> result);
   // Takes an unsettled write out of its batch.
   Write Take(Batch& batch, int index);
   void Requeue(Batch& batch);
+  // Narrows the flows of the tenants whose writes the leader has left unexecuted.
+  void SlowDown(Now now, const Batch& batch);
   void ExpireQueued(Now now);
   void MaybeRegister(Now now);
-  bool MaySendBatch() const;
-  bool IsBelowShare(TenantId tenant) const;
+  // Returns when the next batch may be sent, or kNever if that depends on an event.
+  TimePoint NextBatch() const;
   // Fills a batch from the tenants in turn. Returns false if no write may be sent.
-  bool Fill(v1::ForwardWritesRequest& request, Batch& batch);
+  bool Fill(Now now, v1::ForwardWritesRequest& request, Batch& batch);
   void Send(Now now, Batch& batch);
   void OnResponse(Now now, int64_t number, absl::StatusOr<v1::ForwardWritesResponse> response);
 
   const Ports ports_;
   const uint64_t process_;
   const v1::EtcdMemberRecord member_;
-  std::map<TenantId, std::deque<Write>> queued_;  // without empty queues
-  std::map<TenantId, size_t> bytes_in_flight_;    // without zeros
-  std::map<int64_t, Batch> batches_;              // by number
+  std::map<TenantId, Flow> flows_;    // ExpireQueued removes the idle ones
+  std::map<int64_t, Batch> batches_;  // by number
   TenantId last_served_ = 0;
   int64_t last_number_ = 0;
   TimePoint next_registration_;
