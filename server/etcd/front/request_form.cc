@@ -1,5 +1,9 @@
 #include "server/etcd/front/request_form.h"
 
+#include <fmt/format.h>
+#include <google/protobuf/io/coded_stream.h>
+#include <google/protobuf/wire_format_lite.h>
+
 #include <algorithm>
 #include <functional>
 #include <map>
@@ -23,6 +27,35 @@ using Branch = google::protobuf::RepeatedPtrField<RequestOp>;
 
 absl::Status Refuse(bool is_wrong, Error error) {
   return is_wrong ? ToStatus(error) : absl::OkStatus();
+}
+
+// Counts the fields of a TxnRequest, or of a RequestOp if `is_operation` is set.
+absl::Status CountItems(google::protobuf::io::CodedInputStream& in, bool is_operation, int depth,
+                        int& items) {
+  using Wire = google::protobuf::internal::WireFormatLite;
+  if (depth > kMaxTxnDepth) {
+    return absl::InvalidArgumentError(
+        fmt::format("kvorum: transactions can nest at most {} deep", kMaxTxnDepth));
+  }
+  items -= is_operation ? 1 : 0;  // its one field was counted with the operation
+  for (uint32_t tag = in.ReadTag(); tag != 0; tag = in.ReadTag()) {
+    KVORUM_RETURN_IF_ERROR(Refuse(++items > kMaxTxnItems, Error::kTooManyOps));
+    const int field = Wire::GetTagFieldNumber(tag);
+    const bool is_nested = is_operation ? field == RequestOp::kRequestTxnFieldNumber
+                                        : field == TxnRequest::kSuccessFieldNumber ||
+                                              field == TxnRequest::kFailureFieldNumber;
+    int size = 0;
+    if (!is_nested || Wire::GetTagWireType(tag) != Wire::WIRETYPE_LENGTH_DELIMITED) {
+      if (!Wire::SkipField(&in, tag)) {
+        break;
+      }
+    } else if (in.ReadVarintSizeAsInt(&size) && size > 0) {
+      const auto outer = in.PushLimit(size);
+      KVORUM_RETURN_IF_ERROR(CountItems(in, !is_operation, depth + (is_operation ? 1 : 0), items));
+      in.PopLimit(outer);
+    }
+  }
+  return absl::OkStatus();
 }
 
 absl::Status CheckTree(const TxnRequest& txn, int max_operations);
@@ -101,10 +134,12 @@ class BranchWrites {
     deleted_.emplace(std::move(end), std::move(start));
   }
 
-  bool AddPut(std::string_view key) {
+  bool Touches(std::string_view key) const {
     const auto range = deleted_.upper_bound(key);
-    return (range == deleted_.end() || key < range->second) && puts_.insert(key).second;
+    return (range != deleted_.end() && range->second <= key) || puts_.contains(key);
   }
+
+  bool AddPut(std::string_view key) { return !Touches(key) && puts_.insert(key).second; }
 
   bool AddNested(const TxnRequest& txn) {
     BranchWrites success;
@@ -112,17 +147,37 @@ class BranchWrites {
     if (!success.Collect(txn.success()) || !failure.Collect(txn.failure())) {
       return false;
     }
-    success.puts_.merge(failure.puts_);  // only one of the branches runs
-    if (!std::ranges::all_of(success.puts_, [this](std::string_view key) { return AddPut(key); })) {
+    success.Absorb(std::move(failure));  // only one of the branches runs
+    if (TouchesAny(success.puts_)) {
       return false;
     }
-    for (const BranchWrites* nested : {&success, &failure}) {
-      for (const auto& [end, start] : nested->deleted_) {
-        Merge(start, end);
-      }
-    }
+    Absorb(std::move(success));
     return true;
   }
+
+  // These two iterate over the smaller side, so that deep nesting does not multiply the work.
+  bool TouchesAny(const std::set<std::string_view>& keys) const {
+    if (keys.size() <= size()) {
+      return std::ranges::any_of(keys, [this](std::string_view key) { return Touches(key); });
+    }
+    return std::ranges::any_of(puts_, [&](std::string_view key) { return keys.contains(key); }) ||
+           std::ranges::any_of(deleted_, [&](const auto& range) {
+             const auto key = keys.lower_bound(range.second);
+             return key != keys.end() && *key < range.first;
+           });
+  }
+
+  void Absorb(BranchWrites other) {
+    if (other.size() > size()) {
+      std::swap(*this, other);
+    }
+    puts_.merge(other.puts_);
+    for (const auto& [end, start] : other.deleted_) {
+      Merge(start, end);
+    }
+  }
+
+  size_t size() const { return puts_.size() + deleted_.size(); }
 
   std::set<std::string_view> puts_;
   std::map<std::string, std::string, std::less<>> deleted_;  // disjoint; each start by its end
@@ -189,6 +244,13 @@ bool AllOperations(const TxnRequest& txn, const Predicate& holds) {
 }
 
 }  // namespace
+
+absl::Status CheckTxnSize(std::string_view message) {
+  google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(message.data()),
+                                            static_cast<int>(message.size()));
+  int items = 0;
+  return CountItems(in, /*is_operation=*/false, /*depth=*/1, items);
+}
 
 absl::Status CheckForm(const etcdserverpb::RangeRequest& range) {
   using Range = etcdserverpb::RangeRequest;

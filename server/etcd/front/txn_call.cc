@@ -37,6 +37,7 @@ class TxnCall final : public FrontCall {
     } else if (method() == Method::kDeleteRange) {
       KVORUM_RETURN_IF_ERROR(Parse(message, *txn_.add_success()->mutable_request_delete_range()));
     } else {
+      KVORUM_RETURN_IF_ERROR(CheckTxnSize(message));
       KVORUM_RETURN_IF_ERROR(Parse(message, txn_));
     }
     const FrontConfig& config = context().member.config;
