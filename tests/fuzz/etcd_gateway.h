@@ -86,8 +86,10 @@ inline std::string EtcdJsonFault(std::string_view bytes) {
   }
   std::string printed;
   etcd::JsonObjectWriter writer;
-  writer.Add(request, printed);
-  writer.End(printed);
+  writer.Begin(*request.GetDescriptor(), request.ByteSizeLong(), printed);
+  if (!writer.Add(request.SerializeAsString(), printed)) {
+    return "the converted request cannot be printed";
+  }
   const absl::StatusOr<std::string> again = etcd::JsonToWire(printed, request);
   return again.ok() && *again == *wire ? "" : "printing changes the request: " + printed;
 }

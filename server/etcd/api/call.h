@@ -58,10 +58,10 @@ class CallSink {
 
   // Queues a response, even if the sink is not writable.
   virtual void Send(std::string message) = 0;
-  // Announces a RangeResponse of `size` bytes, which then arrives through SendPart.
+  // Announces a response of `size` bytes, which then arrives through SendPart.
   virtual void BeginMessage(size_t size) = 0;
-  // Queues the next part, which is itself a serialized RangeResponse. The parts hold the header,
-  // then the keys, and then the remaining fields. The message ends when `size` bytes have arrived.
+  // Queues the next part. It ends after a field, or after the length of a nested message. The
+  // message ends when `size` bytes have arrived, and no other can be sent before that.
   virtual void SendPart(std::string part) = 0;
   // Returns false while too many bytes are unsent. Call::OnWritable follows when they have drained.
   virtual bool IsWritable() const = 0;

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <memory>
 #include <utility>
 
 #include "server/base/errors.h"
@@ -121,6 +120,7 @@ void JsonExchange::Send(std::string message) {
 void JsonExchange::BeginMessage(size_t size) {
   missing_bytes_ = size;
   text_ += route().streams_responses ? R"({"result":)" : "";
+  writer_.Begin(*route().response->GetDescriptor(), size, text_);
   if (size == 0) {
     EndMessage();
   }
@@ -130,11 +130,9 @@ void JsonExchange::SendPart(std::string part) {
   if (part.empty()) {
     return;
   }
-  const std::unique_ptr<google::protobuf::Message> message(route().response->New());
-  if (!message->ParseFromString(part)) {
+  if (!writer_.Add(part, text_)) {
     return Abandon(absl::InternalError("the response cannot be converted to JSON"));
   }
-  writer_.Add(*message, text_);
   missing_bytes_ -= part.size();
   if (missing_bytes_ == 0) {
     EndMessage();
@@ -144,7 +142,6 @@ void JsonExchange::SendPart(std::string part) {
 }
 
 void JsonExchange::EndMessage() {
-  writer_.End(text_);
   if (route().streams_responses) {
     text_ += "}\n";
     WriteText();

@@ -1,11 +1,12 @@
 #include "server/etcd/gateway/json_writer.h"
 
 #include <fmt/format.h>
-#include <google/protobuf/descriptor.h>
+#include <google/protobuf/io/coded_stream.h>
+#include <google/protobuf/wire_format_lite.h>
 
+#include <cstdint>
 #include <iterator>
 #include <nlohmann/json.hpp>
-#include <vector>
 
 #include "absl/strings/escaping.h"
 #include "server/base/check.h"
@@ -14,68 +15,27 @@ namespace kvorum::etcd {
 namespace {
 
 using google::protobuf::FieldDescriptor;
-using google::protobuf::Message;
 
 // Protobuf's versions return different types of strings.
 std::string_view ViewOfText(const auto& text) { return {text.data(), text.size()}; }
 
-// Reads a singular field, or the element `index` of a repeated one.
-struct FieldValue {
-  template <typename Value, typename Singular, typename Repeated>
-  Value Get(Singular singular, Repeated repeated) const {
-    return field.is_repeated() ? (message.GetReflection()->*repeated)(message, &field, index)
-                               : (message.GetReflection()->*singular)(message, &field);
-  }
-
-  const Message& message;
-  const FieldDescriptor& field;
-  int index = 0;
-};
-
-void AppendTextValue(const FieldValue& value, std::string& out) {
-  const auto& [message, field, index] = value;
-  std::string scratch;
-  const std::string& text =
-      field.is_repeated()
-          ? message.GetReflection()->GetRepeatedStringReference(message, &field, index, &scratch)
-          : message.GetReflection()->GetStringReference(message, &field, &scratch);
-  if (field.type() == FieldDescriptor::TYPE_BYTES) {
-    out.append("\"").append(absl::Base64Escape(text)).append("\"");
-  } else {
-    AppendJsonString(text, out);
-  }
-}
-
-void AppendFieldValue(const FieldValue& value, std::string& out) {
-  using R = google::protobuf::Reflection;
-  const auto& [message, field, index] = value;
+void AppendJsonNumber(const FieldDescriptor& field, uint64_t number, std::string& out) {
   const auto to = std::back_inserter(out);
-  switch (field.cpp_type()) {
-    case FieldDescriptor::CPPTYPE_INT64:
-      fmt::format_to(to, "\"{}\"", value.Get<int64_t>(&R::GetInt64, &R::GetRepeatedInt64));
+  switch (field.type()) {
+    case FieldDescriptor::TYPE_INT64:
+      fmt::format_to(to, "\"{}\"", static_cast<int64_t>(number));
       return;
-    case FieldDescriptor::CPPTYPE_UINT64:
-      fmt::format_to(to, "\"{}\"", value.Get<uint64_t>(&R::GetUInt64, &R::GetRepeatedUInt64));
+    case FieldDescriptor::TYPE_UINT64:
+      fmt::format_to(to, "\"{}\"", number);
       return;
-    case FieldDescriptor::CPPTYPE_BOOL:
-      out += value.Get<bool>(&R::GetBool, &R::GetRepeatedBool) ? "true" : "false";
+    case FieldDescriptor::TYPE_BOOL:
+      out += number != 0 ? "true" : "false";
       return;
-    case FieldDescriptor::CPPTYPE_ENUM: {
-      const int number = value.Get<int>(&R::GetEnumValue, &R::GetRepeatedEnumValue);
-      const auto* known = field.enum_type()->FindValueByNumber(number);
-      out += known == nullptr ? std::to_string(number)
+    case FieldDescriptor::TYPE_ENUM: {
+      const auto* known = field.enum_type()->FindValueByNumber(static_cast<int>(number));
+      out += known == nullptr ? std::to_string(static_cast<int>(number))
                               : fmt::format("\"{}\"", ViewOfText(known->name()));
       return;
-    }
-    case FieldDescriptor::CPPTYPE_STRING:
-      return AppendTextValue(value, out);
-    case FieldDescriptor::CPPTYPE_MESSAGE: {
-      const R& reflection = *message.GetReflection();
-      JsonObjectWriter writer;
-      writer.Add(field.is_repeated() ? reflection.GetRepeatedMessage(message, &field, index)
-                                     : reflection.GetMessage(message, &field),
-                 out);
-      return writer.End(out);
     }
     default:
       KVORUM_CHECK(false, "etcd's schema has no field of the type of {}",
@@ -85,30 +45,63 @@ void AppendFieldValue(const FieldValue& value, std::string& out) {
 
 }  // namespace
 
-void JsonObjectWriter::Add(const Message& part, std::string& out) {
-  const google::protobuf::Reflection& reflection = *part.GetReflection();
-  std::vector<const FieldDescriptor*> fields;
-  fields.reserve(static_cast<size_t>(part.GetDescriptor()->field_count()));
-  reflection.ListFields(part, &fields);
-  for (const FieldDescriptor* field : fields) {
-    if (field == last_ && field->is_repeated()) {
-      out += ',';
-    } else {
-      out += last_ == nullptr ? "{\"" : last_->is_repeated() ? "],\"" : ",\"";
-      out.append(ViewOfText(field->name())).append(field->is_repeated() ? "\":[" : "\":");
-    }
-    last_ = field;
-    const int count = field->is_repeated() ? reflection.FieldSize(part, field) : 1;
-    for (int i = 0; i < count; ++i) {
-      out += i == 0 ? "" : ",";
-      AppendFieldValue({.message = part, .field = *field, .index = i}, out);
-    }
-  }
+void JsonObjectWriter::Begin(const google::protobuf::Descriptor& type, size_t size,
+                             std::string& out) {
+  open_.assign(1, {&type, size});
+  added_bytes_ = 0;
+  out += '{';
+  CloseObjects(0, out);
 }
 
-void JsonObjectWriter::End(std::string& out) {
-  out += last_ == nullptr ? "{}" : last_->is_repeated() ? "]}" : "}";
-  last_ = nullptr;
+bool JsonObjectWriter::Add(std::string_view part, std::string& out) {
+  using Wire = google::protobuf::internal::WireFormatLite;
+  google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(part.data()),
+                                            static_cast<int>(part.size()));
+  const auto position = [&] { return static_cast<size_t>(in.CurrentPosition()); };
+  while (position() < part.size()) {
+    const int number = Wire::GetTagFieldNumber(in.ReadTag());
+    const FieldDescriptor* field =
+        open_.empty() ? nullptr : open_.back().type->FindFieldByNumber(number);
+    uint64_t value = 0;  // a number, or the length of what follows
+    if (field == nullptr || !in.ReadVarint64(&value)) {
+      return false;
+    }
+    AppendName(*field, out);
+    if (field->type() == FieldDescriptor::TYPE_MESSAGE) {
+      open_.push_back({field->message_type(), added_bytes_ + position() + value});
+      out += '{';
+    } else if (field->cpp_type() != FieldDescriptor::CPPTYPE_STRING) {
+      AppendJsonNumber(*field, value, out);
+    } else if (const std::string_view text = part.substr(position(), value);
+               !in.Skip(static_cast<int>(value))) {
+      return false;
+    } else if (field->type() == FieldDescriptor::TYPE_BYTES) {
+      out.append("\"").append(absl::Base64Escape({text.data(), text.size()})).append("\"");
+    } else {
+      AppendJsonString(text, out);
+    }
+    CloseObjects(added_bytes_ + position(), out);
+  }
+  added_bytes_ += part.size();
+  return true;
+}
+
+void JsonObjectWriter::AppendName(const FieldDescriptor& field, std::string& out) {
+  const FieldDescriptor*& last = open_.back().last;
+  if (&field == last && field.is_repeated()) {
+    out += ',';
+    return;
+  }
+  out += last == nullptr ? "\"" : last->is_repeated() ? "],\"" : ",\"";
+  out.append(ViewOfText(field.name())).append(field.is_repeated() ? "\":[" : "\":");
+  last = &field;
+}
+
+void JsonObjectWriter::CloseObjects(size_t position, std::string& out) {
+  for (; !open_.empty() && open_.back().end <= position; open_.pop_back()) {
+    const FieldDescriptor* last = open_.back().last;
+    out += last != nullptr && last->is_repeated() ? "]}" : "}";
+  }
 }
 
 void AppendJsonString(std::string_view text, std::string& out) {

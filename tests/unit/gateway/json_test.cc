@@ -78,10 +78,25 @@ TEST_F(JsonGatewayTest, PrintsLikeProtobuf) {
     ASSERT_TRUE(google::protobuf::util::MessageToJsonString(*message, &expected, options).ok());
     std::string text;
     JsonObjectWriter writer;
-    writer.Add(*message, text);
-    writer.End(text);
+    writer.Begin(*message->GetDescriptor(), message->ByteSizeLong(), text);
+    EXPECT_TRUE(writer.Add(message->SerializeAsString(), text));
     EXPECT_EQ(text, expected);
   }
+}
+
+TEST_F(JsonGatewayTest, PrintsAMessageWhosePartsEndInsideNestedOnes) {
+  etcdserverpb::TxnResponse txn;
+  etcdserverpb::RangeResponse& range = *txn.add_responses()->mutable_response_range();
+  range.add_kvs()->set_key("a");
+  range.add_kvs()->set_key("b");
+  const std::string wire = txn.SerializeAsString();
+  std::string text;
+  JsonObjectWriter writer;
+  writer.Begin(*txn.GetDescriptor(), wire.size(), text);
+  for (const std::string& part : {wire.substr(0, 4), wire.substr(4, 5), wire.substr(9)}) {
+    EXPECT_TRUE(writer.Add(part, text));
+  }
+  EXPECT_EQ(text, R"({"responses":[{"response_range":{"kvs":[{"key":"YQ=="},{"key":"Yg=="}]}}]})");
 }
 
 TEST_F(JsonGatewayTest, GivesEtcdsErrors) {
