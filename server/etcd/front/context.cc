@@ -8,6 +8,9 @@ Context::Context(FrontConfig config, Backend& backend, Host& loop, Random genera
       member{.config = std::move(config)},
       call_budget({"etcd_calls", "calls of the etcd listener", 100'000, member.config.budget_bytes},
                   member.config.budgets),
+      response_budget({"etcd_responses", "unsent responses of the etcd listener",
+                       Budget::kUnlimited, member.config.budget_bytes},
+                      member.config.budgets),
       watch_budget(
           {"etcd_watches", "watches of the etcd listener", 1'000'000, member.config.budget_bytes},
           member.config.budgets),

@@ -32,6 +32,12 @@ struct TenantCounters {
   std::deque<std::pair<TimePoint, tenants::Revision>> revision_times;
 };
 
+// One tenant's calls that need more than a slice. See ScanCall.
+struct ScanQueue {
+  int running = 0;
+  std::map<uint64_t, FrontCall*> queued;  // in the order of their arrival
+};
+
 // The state that all calls share. Owned by Front; etcd loop only.
 struct Context {
   Context(FrontConfig config, Backend& backend, Host& loop, Random generator);
@@ -46,11 +52,13 @@ struct Context {
   Access access{member};
   // The tenant is the owner in these, and the address is for callers without one.
   Budget call_budget;
+  Budget response_budget;
   Budget watch_budget;
   Budget login_budget;
   Budget snapshot_budget;
   std::map<TenantId, TenantCounters> counters;
   std::map<uint64_t, FrontCall*> calls;  // the unfinished ones, by serial number
+  std::map<TenantId, ScanQueue> scans;   // without idle ones
   uint64_t last_serial = 0;
   WatchIndex watches;
   Scheduler scheduler;

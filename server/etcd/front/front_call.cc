@@ -1,5 +1,6 @@
 #include "server/etcd/front/front_call.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "server/base/status_macros.h"
@@ -51,6 +52,25 @@ absl::Status FrontCall::Charge(Amount amount) {
   return lease_.TryResize(amount).ok() ? absl::OkStatus() : ToStatus(Error::kTooManyRequests);
 }
 
+bool FrontCall::HoldResponse(size_t bytes) {
+  // The cap lets the largest response fit beside others.
+  bytes = std::min(bytes, context_.member.config.budget_bytes / 2);
+  const size_t held = response_lease_.amount().bytes;
+  if (bytes == 0) {
+    response_lease_ = {};
+  } else if (bytes > held && !context_.response_budget.Check({owner()}, {0, bytes - held}).ok()) {
+    return false;
+  } else if (response_lease_) {
+    response_lease_.Resize({0, bytes});
+  } else {
+    response_lease_ = *context_.response_budget.Acquire({owner()}, {0, bytes});
+  }
+  return true;
+}
+
+// The sink takes 256 KiB and then one more part, which can be one key with a large value.
+size_t FrontCall::BufferedBytes(size_t size) { return std::min(size, size_t{2} << 20); }
+
 void FrontCall::OnMessageStart(size_t size) {
   if (const absl::Status status = Charge({lease_.amount().count, size}); !status.ok()) {
     Finish(status);
@@ -61,14 +81,6 @@ void FrontCall::OnMessage(std::string_view message) {
   const std::shared_ptr<FrontCall> self = shared_from_this();
   if (const absl::Status status = Handle(message); !status.ok()) {
     Finish(status);
-  }
-}
-
-void FrontCall::OnWritable() {
-  if (is_draining_) {
-    Finish(absl::OkStatus());
-  } else {
-    Schedule();
   }
 }
 
@@ -133,16 +145,8 @@ void FrontCall::Schedule() {
 }
 
 void FrontCall::Reply(std::string message) {
-  constexpr size_t kLargeResponseBytes = size_t{64} << 10;
-  const size_t size = message.size();
-  ClearDeadline();
   sink_->Send(std::move(message));
-  if (size < kLargeResponseBytes || sink_->IsWritable()) {
-    Finish(absl::OkStatus());
-    return;
-  }
-  lease_.Resize({1, size});
-  is_draining_ = true;
+  Finish(absl::OkStatus());
 }
 
 void FrontCall::SetDeadline(Duration timeout) {

@@ -42,7 +42,7 @@ class FrontCall : public Call, public Task, public std::enable_shared_from_this<
   void OnMessageStart(size_t size) override;
   void OnMessage(std::string_view message) final;
   void OnHalfClose() override {}
-  void OnWritable() override;
+  void OnWritable() override { Schedule(); }
   void OnCancel() final;
 
   // Ends the call if it has lost its permission, or if this member can no longer serve it.
@@ -78,7 +78,11 @@ class FrontCall : public Call, public Task, public std::enable_shared_from_this<
 
   // Changes what the call holds of its budget, or returns etcd's "too many requests".
   absl::Status Charge(Amount amount);
-  // Sends the only response. The call keeps its place in the budget until a large one has drained.
+  // Changes what the call holds of the budget of responses. Returns false if it must wait for that.
+  bool HoldResponse(size_t bytes);
+  // Returns how much of a response of `size` bytes can be in the sink at once.
+  static size_t BufferedBytes(size_t size);
+  // Sends the only response. One that can be larger than the request needs a ScanCall.
   void Reply(std::string message);
   void Reply(const google::protobuf::MessageLite& response) { Reply(response.SerializeAsString()); }
   // Finishes the call with "request timed out", unless it is cleared or set again in time.
@@ -114,11 +118,11 @@ class FrontCall : public Call, public Task, public std::enable_shared_from_this<
   const uint64_t serial_;
   const TimePoint started_;
   Budget::Lease lease_;
+  Budget::Lease response_lease_;
   CallSink* sink_;
   OneWayFlag has_ended_;
   std::shared_ptr<OneWayFlag> write_cancelled_;  // null unless the call has sent a write
   TimePoint deadline_ = kNever;
-  bool is_draining_ = false;
   bool was_cancelled_ = false;
 };
 

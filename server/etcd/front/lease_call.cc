@@ -1,17 +1,20 @@
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "server/base/status_macros.h"
 #include "server/etcd/api/errors.h"
 #include "server/etcd/front/calls.h"
+#include "server/etcd/front/lease_scans.h"
+#include "server/etcd/front/scan_call.h"
 #include "server/metadata/tenants/tenant_writes.h"
 
 namespace kvorum::etcd {
 namespace {
 
-class LeaseCall final : public FrontCall {
+class LeaseCall final : public ScanCall {
  public:
-  using FrontCall::FrontCall;
+  using ScanCall::ScanCall;
 
   void OnHalfClose() override {
     is_half_closed_ = true;
@@ -32,7 +35,7 @@ class LeaseCall final : public FrontCall {
       case Method::kLeaseTimeToLive:
         return Describe(message);
       default:
-        WhenCurrent([this] { List(); });
+        WhenCurrent([this] { BeginResponse(); });
         return absl::OkStatus();
     }
   }
@@ -117,40 +120,39 @@ class LeaseCall final : public FrontCall {
   }
 
   absl::Status Describe(std::string_view message) {
-    etcdserverpb::LeaseTimeToLiveRequest request;
-    KVORUM_RETURN_IF_ERROR(Parse(message, request));
+    KVORUM_RETURN_IF_ERROR(Parse(message, question_));
     SetDeadline();
-    AskLease(request.id(), /*renews=*/false, [this, request](const v1::LeaseAnswer& answer) {
-      if (FailIfRefused(answer)) {
-        return;
+    AskLease(question_.id(), /*renews=*/false, [this](const v1::LeaseAnswer& answer) {
+      if (!FailIfRefused(answer)) {
+        answer_ = answer;
+        BeginResponse();
       }
-      etcdserverpb::LeaseTimeToLiveResponse response;
-      *response.mutable_header() = CurrentHeader();
-      response.set_id(request.id());
-      response.set_ttl(-1);
-      // The lease can have ended since the leader answered.
-      const tenants::Lease* lease = keyspace().leases().Find(request.id());
-      if (answer.error() == v1::TENANT_ERROR_NONE && lease != nullptr) {
-        response.set_ttl(answer.remaining_seconds());
-        response.set_grantedttl(answer.ttl_seconds());
-        for (auto at = lease->keys.begin(); request.keys() && at != lease->keys.end(); ++at) {
-          response.add_keys()->assign(at->key);
-        }
-      }
-      Reply(response);
     });
     return absl::OkStatus();
   }
 
-  void List() {
-    etcdserverpb::LeaseLeasesResponse response;
-    *response.mutable_header() = CurrentHeader();
-    for (const auto& entry : keyspace().leases()) {
-      response.add_leases()->set_id(entry.key);
+  absl::StatusOr<std::unique_ptr<Scan>> MakeScan(int64_t& /*budget*/) override {
+    if (method() == Method::kLeaseLeases) {
+      std::unique_ptr<Scan> scan = ScanLeases(keyspace());
+      context().member.AppendHeader(grant().tenant, keyspace().revision(), scan->response.text());
+      return scan;
     }
-    Reply(response);
+    // The lease can have ended since the leader answered.
+    const tenants::Lease* lease = answer_.error() == v1::TENANT_ERROR_NONE
+                                      ? keyspace().leases().Find(question_.id())
+                                      : nullptr;
+    etcdserverpb::LeaseTimeToLiveResponse response;
+    *response.mutable_header() = CurrentHeader();
+    response.set_id(question_.id());
+    response.set_ttl(lease == nullptr ? -1 : answer_.remaining_seconds());
+    response.set_grantedttl(lease == nullptr ? 0 : answer_.ttl_seconds());
+    std::unique_ptr<Scan> scan = ScanKeysOfLease(keyspace(), question_.keys() ? lease : nullptr);
+    scan->response.text() = response.SerializeAsString();
+    return scan;
   }
 
+  etcdserverpb::LeaseTimeToLiveRequest question_;
+  v1::LeaseAnswer answer_;
   size_t renewals_ = 0;  // that wait for the leader
   size_t unread_ = 0;    // renewals since the client last read its responses
   bool is_half_closed_ = false;

@@ -6,6 +6,7 @@
 
 #include "server/etcd/front/request_form.h"
 #include "server/metadata/tenants/range_reader.h"
+#include "server/metadata/tenants/work.h"
 
 namespace kvorum::etcd {
 namespace {
@@ -46,7 +47,8 @@ bool RangeScan::Step(const tenants::Keyspace& keyspace, int64_t& budget) {
     Correct(keyspace, budget);
   }
   if (phase_ == Phase::kSorting) {
-    for (; unsorted_ > 1 && budget > 0; --unsorted_, budget -= 2) {
+    for (; unsorted_ > 1 && budget > 0; --unsorted_) {
+      budget -= WorkOfSorting(keys_.front());
       std::pop_heap(keys_.begin(), keys_.begin() + static_cast<ptrdiff_t>(unsorted_),
                     [this](const auto& a, const auto& b) { return Precedes(a, b); });
     }
@@ -65,6 +67,7 @@ void RangeScan::Walk(const tenants::Keyspace& keyspace, int64_t& budget) {
     }
     if (const tenants::KeyVersion* version = reader.version()) {
       ++count_;
+      budget -= phase_ == Phase::kCollecting && sorts_ ? WorkOfSorting(*version) : 0;
       if (phase_ == Phase::kCollecting && !Collect(*version)) {
         BeginCounting(keyspace);
       }
@@ -118,11 +121,12 @@ void RangeScan::BeginCounting(const tenants::Keyspace& keyspace) {
 void RangeScan::Correct(const tenants::Keyspace& keyspace, int64_t& budget) {
   const tenants::Keyspace::Changes& changes = keyspace.changes();
   for (auto at = changes.lower_bound(next_correction_);
-       at != changes.end() && at->key < corrections_end_; ++at, --budget) {
+       at != changes.end() && at->key < corrections_end_; ++at) {
     if (budget <= 0) {
       next_correction_ = at->key;
       return;
     }
+    budget -= tenants::WorkOfKey(at->value.key());
     if (const tenants::Change& change = at->value; range_.Contains(change.key())) {
       count_ += (change.before ? 1 : 0) - (change.after ? 1 : 0);
     }
@@ -135,6 +139,11 @@ bool RangeScan::Passes(const tenants::KeyVersion& version) const {
   return IsWithin(fields.mod_revision, options_.min_mod_revision(), options_.max_mod_revision()) &&
          IsWithin(fields.create_revision, options_.min_create_revision(),
                   options_.max_create_revision());
+}
+
+int64_t RangeScan::WorkOfSorting(const tenants::KeyVersion& version) const {
+  const bool by_value = options_.sort_target() == RangeRequest::VALUE;
+  return 2 + tenants::WorkOfBytes(version.key().size() + (by_value ? version.value().size() : 0));
 }
 
 bool RangeScan::Precedes(const tenants::KeyVersion& a, const tenants::KeyVersion& b) const {
@@ -160,6 +169,12 @@ bool RangeScan::Precedes(const tenants::KeyVersion& a, const tenants::KeyVersion
     return a.key() < b.key();
   }
   return options_.sort_order() == RangeRequest::DESCEND ? std::is_gt(order) : std::is_lt(order);
+}
+
+void RangeScan::MoveKeysTo(int field, ResponseParts& out) {
+  if (!keys_.empty()) {
+    out.AppendKeys({field, detail_, std::exchange(keys_, {}), bytes_});
+  }
 }
 
 void RangeScan::AppendTail(std::string& out) const {

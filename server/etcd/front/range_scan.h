@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "etcd/rpc.pb.h"
+#include "server/etcd/front/response_parts.h"
 #include "server/etcd/front/wire.h"
 #include "server/metadata/tenants/keyspace.h"
 
@@ -25,9 +26,9 @@ class RangeScan {
   bool Step(const tenants::Keyspace& keyspace, int64_t& budget);
 
   const std::vector<tenants::KeyVersion>& keys() const { return keys_; }
-  wire::Detail detail() const { return detail_; }
-  // Returns the encoded size of the keys.
-  size_t bytes() const { return bytes_; }
+  size_t held_bytes() const { return keys_.capacity() * sizeof(tenants::KeyVersion); }
+  // Appends the keys as the field `field`, and gives them up.
+  void MoveKeysTo(int field, ResponseParts& out);
   // Appends the fields `more` and `count` of a RangeResponse.
   void AppendTail(std::string& out) const;
 
@@ -41,6 +42,8 @@ class RangeScan {
   void BeginCounting(const tenants::Keyspace& keyspace);
   void Correct(const tenants::Keyspace& keyspace, int64_t& budget);
   bool Passes(const tenants::KeyVersion& version) const;
+  // Returns the cost of moving `version` through the heap.
+  int64_t WorkOfSorting(const tenants::KeyVersion& version) const;
   bool Precedes(const tenants::KeyVersion& a, const tenants::KeyVersion& b) const;
 
   const etcdserverpb::RangeRequest& options_;
@@ -52,7 +55,7 @@ class RangeScan {
   std::string last_key_;                   // that was visited
   std::vector<tenants::KeyVersion> keys_;  // a heap up to `unsorted_`, if the scan sorts
   size_t unsorted_ = 0;
-  size_t bytes_ = 0;
+  size_t bytes_ = 0;  // of `keys_`, encoded
   int64_t count_ = 0;
   bool has_more_ = false;
   tenants::Place next_correction_;

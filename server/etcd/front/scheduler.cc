@@ -17,15 +17,18 @@ bool Scheduler::Run() {
     auto queue = queues_.upper_bound(last_);
     queue = queue == queues_.end() ? queues_.begin() : queue;
     last_ = queue->first;
-    const std::shared_ptr<Task> task = std::move(queue->second.front());
-    queue->second.pop_front();
+    // A tenant with many small tasks gets as much as one with a large task.
+    int64_t budget = slice_;
+    for (auto& tasks = queue->second; budget > 0 && !tasks.empty(); budget -= kUnitsPerStep) {
+      const std::shared_ptr<Task> task = std::move(tasks.front());
+      tasks.pop_front();
+      task->is_scheduled_ = false;
+      task->Step(budget);
+    }
     if (queue->second.empty()) {
       queues_.erase(queue);
     }
-    task->is_scheduled_ = false;
-    int64_t budget = slice_;
-    task->Step(budget);
-    left -= slice_ - budget + kUnitsPerStep;
+    left -= slice_ - budget;
   }
   return !queues_.empty();
 }

@@ -13,8 +13,8 @@ namespace kvorum::etcd {
 class Task {
  public:
   virtual ~Task() = default;
-  // Does work until `budget` is used up, and subtracts it. A task with more to do schedules itself
-  // again.
+  // Does work until `budget` is used up, and subtracts it, in the units of work.h. A task with more
+  // to do schedules itself again.
   virtual void Step(int64_t& /*budget*/) {}
 
  private:
@@ -26,9 +26,6 @@ class Task {
 // call by at most a slice.
 class Scheduler {
  public:
-  // Copying this many bytes counts like visiting one key.
-  static constexpr int64_t kBytesPerUnit = 256;
-
   explicit Scheduler(int64_t slice) : slice_(slice) {}
 
   // Does nothing if the task is already scheduled.

@@ -5,6 +5,7 @@
 #include "client/common/etcd_snapshot/writer.h"
 #include "server/etcd/api/errors.h"
 #include "server/etcd/front/calls.h"
+#include "server/metadata/tenants/work.h"
 
 namespace kvorum::etcd {
 namespace {
@@ -79,7 +80,7 @@ class SnapshotCall final : public FrontCall {
     response.set_remaining_bytes(writer_->size() - sent_);
     response.set_version(kServedVersion);
     sink().Send(response.SerializeAsString());
-    budget -= static_cast<int64_t>(kChunkBytes) / Scheduler::kBytesPerUnit;
+    budget -= tenants::WorkOfBytes(kChunkBytes);
     SetDeadline(std::chrono::minutes(1));
     if (response.remaining_bytes() == 0) {
       Finish(absl::OkStatus());

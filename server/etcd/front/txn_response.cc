@@ -1,17 +1,17 @@
 #include "server/etcd/front/txn_response.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
-
-#include "server/metadata/tenants/range_reader.h"
 
 // NOLINTBEGIN(misc-no-recursion): protobuf limits the depth of a request to 100.
 namespace kvorum::etcd {
 
 namespace pb = etcdserverpb;
 
-TxnResponse::TxnResponse(const pb::TxnRequest& txn, v1::TenantOutcome outcome)
-    : txn_(txn), outcome_(std::move(outcome)) {
+TxnResponse::TxnResponse(const pb::TxnRequest& txn, v1::TenantOutcome outcome,
+                         bool is_one_operation)
+    : txn_(txn), outcome_(std::move(outcome)), is_one_operation_(is_one_operation) {
   std::vector<Read> reads;
   ListReads(txn, reads);
   before_ = outcome_.revision() - (changes_ > 0 ? 1 : 0);
@@ -21,6 +21,7 @@ TxnResponse::TxnResponse(const pb::TxnRequest& txn, v1::TenantOutcome outcome)
     scans_.emplace_back(
         *read.options, read.range,
         wanted > 0 ? tenants::Place::After(wanted) : tenants::Place{before_ + 1, read.index});
+    first_place = std::min(first_place, scans_.back().place());
   }
   next_step_ = 0;
   changes_ = 0;
@@ -52,79 +53,77 @@ void TxnResponse::ListReads(const pb::TxnRequest& txn, std::vector<Read>& reads)
   }
 }
 
-bool TxnResponse::CanRead(const tenants::Keyspace& keyspace) const {
-  return std::all_of(
-      scans_.begin() + static_cast<ptrdiff_t>(scanned_), scans_.end(),
-      [&](const RangeScan& scan) { return tenants::CanReadAt(keyspace, scan.place()); });
-}
-
 bool TxnResponse::Step(const tenants::Keyspace& keyspace, int64_t& budget) {
-  for (; scanned_ < scans_.size() && scans_[scanned_].Step(keyspace, budget); ++scanned_) {
-    scanned_bytes_ += scans_[scanned_].bytes();
+  for (; scanned_ < scans_.size(); ++scanned_, --budget) {
+    if (budget <= 0 || !scans_[scanned_].Step(keyspace, budget)) {
+      return false;
+    }
+    scanned_bytes_ += scans_[scanned_].held_bytes();
   }
-  return scanned_ == scans_.size();
+  if (is_one_operation_) {
+    NextStep();
+    AppendOperation(txn_.success(0), response);
+  } else {
+    AppendBranch(txn_, response);
+  }
+  budget -= operations_;
+  scans_ = std::vector<RangeScan>();
+  scanned_bytes_ = 0;
+  return true;
 }
 
-size_t TxnResponse::bytes() const {
-  return scanned_bytes_ + (scanned_ < scans_.size() ? scans_[scanned_].bytes() : 0);
+size_t TxnResponse::held_bytes() const {
+  return scans_.capacity() * sizeof(RangeScan) + scanned_bytes_ +
+         (scanned_ < scans_.size() ? scans_[scanned_].held_bytes() : 0);
 }
 
-void TxnResponse::AppendOnlyOperation(std::string& out) {
-  NextStep();
-  AppendOperation(txn_.success(0), out);
-}
-
-void TxnResponse::AppendBranch(const pb::TxnRequest& txn, std::string& out) {
+void TxnResponse::AppendBranch(const pb::TxnRequest& txn, ResponseParts& out) {
   const bool has_succeeded = NextStep() != 0;
-  wire::AppendNumber(pb::TxnResponse::kSucceededFieldNumber, has_succeeded ? 1 : 0, out);
+  wire::AppendNumber(pb::TxnResponse::kSucceededFieldNumber, has_succeeded ? 1 : 0, out.text());
   for (const pb::RequestOp& operation : has_succeeded ? txn.success() : txn.failure()) {
-    std::string response;
-    const int field = AppendOperation(operation, response);
+    ++operations_;
+    ResponseParts inner;
+    const int field = AppendOperation(operation, inner);
     // An inner header has only the revision so far, and that of a nested transaction is empty.
     std::string header;
     if (!operation.has_request_txn()) {
       wire::AppendNumber(pb::ResponseHeader::kRevisionFieldNumber, before_ + (changes_ > 0 ? 1 : 0),
                          header);
     }
-    wire::AppendBytes(1, header, response);
-    std::string wrapped;
-    wire::AppendBytes(field, std::exchange(response, {}), wrapped);
-    wire::AppendBytes(pb::TxnResponse::kResponsesFieldNumber, wrapped, out);
+    std::string header_field;
+    wire::AppendBytes(1, header, header_field);
+    inner.Prepend(header_field);
+    inner.Wrap(field);
+    inner.Wrap(pb::TxnResponse::kResponsesFieldNumber);
+    out.Append(std::move(inner));
   }
 }
 
-int TxnResponse::AppendOperation(const pb::RequestOp& operation, std::string& out) {
+int TxnResponse::AppendOperation(const pb::RequestOp& operation, ResponseParts& out) {
   if (operation.has_request_range()) {
-    AppendNextKeys(pb::RangeResponse::kKvsFieldNumber, out).AppendTail(out);
+    RangeScan& scan = scans_[next_scan_++];
+    scan.MoveKeysTo(pb::RangeResponse::kKvsFieldNumber, out);
+    scan.AppendTail(out.text());
     return pb::ResponseOp::kResponseRangeFieldNumber;
   }
   if (operation.has_request_put()) {
     ++changes_;
     if (operation.request_put().prev_kv()) {
-      AppendNextKeys(pb::PutResponse::kPrevKvFieldNumber, out);
+      scans_[next_scan_++].MoveKeysTo(pb::PutResponse::kPrevKvFieldNumber, out);
     }
     return pb::ResponseOp::kResponsePutFieldNumber;
   }
   if (operation.has_request_delete_range()) {
     const int32_t deleted = NextStep();
     changes_ += deleted;
-    wire::AppendNumber(pb::DeleteRangeResponse::kDeletedFieldNumber, deleted, out);
+    wire::AppendNumber(pb::DeleteRangeResponse::kDeletedFieldNumber, deleted, out.text());
     if (operation.request_delete_range().prev_kv()) {
-      AppendNextKeys(pb::DeleteRangeResponse::kPrevKvsFieldNumber, out);
+      scans_[next_scan_++].MoveKeysTo(pb::DeleteRangeResponse::kPrevKvsFieldNumber, out);
     }
     return pb::ResponseOp::kResponseDeleteRangeFieldNumber;
   }
   AppendBranch(operation.request_txn(), out);
   return pb::ResponseOp::kResponseTxnFieldNumber;
-}
-
-const RangeScan& TxnResponse::AppendNextKeys(int field, std::string& out) {
-  const RangeScan& scan = scans_[next_scan_++];
-  out.reserve(out.size() + scan.bytes());
-  for (const tenants::KeyVersion& version : scan.keys()) {
-    wire::AppendKey(field, version, scan.detail(), out);
-  }
-  return scan;
 }
 
 }  // namespace kvorum::etcd

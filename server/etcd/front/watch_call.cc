@@ -10,6 +10,7 @@
 #include "server/etcd/front/calls.h"
 #include "server/etcd/front/watch_events.h"
 #include "server/etcd/front/wire.h"
+#include "server/metadata/tenants/work.h"
 
 namespace kvorum::etcd {
 namespace {
@@ -239,7 +240,7 @@ class WatchCall final : public FrontCall {
         Charge({1, 0}).IgnoreError();
       }
       watch.has_sent_events = true;
-      budget -= static_cast<int64_t>(found.bytes) / Scheduler::kBytesPerUnit;
+      budget -= tenants::WorkOfBytes(found.bytes);
     }
     marked_.erase(watch.turn);
     watch.cursor = std::max(watch.cursor, found.last + 1);

@@ -9,15 +9,10 @@ namespace {
 
 using mvccpb::Event;
 using mvccpb::KeyValue;
-using wire_format::AppendLength;
 
 size_t SizeOfNumber(int64_t number) {
   using Stream = google::protobuf::io::CodedOutputStream;
   return number == 0 ? 0 : 1 + Stream::VarintSize64(static_cast<uint64_t>(number));
-}
-
-size_t SizeOfBytes(size_t size) {
-  return size == 0 ? 0 : SizeOfNumber(static_cast<int64_t>(size)) + size;
 }
 
 size_t SizeOfKeyFields(const tenants::KeyVersion& version, Detail detail) {
@@ -29,6 +24,10 @@ size_t SizeOfKeyFields(const tenants::KeyVersion& version, Detail detail) {
 }
 
 }  // namespace
+
+size_t SizeOfBytes(size_t size) {
+  return size == 0 ? 0 : SizeOfNumber(static_cast<int64_t>(size)) + size;
+}
 
 size_t SizeOfKey(const tenants::KeyVersion& version, Detail detail) {
   return SizeOfBytes(SizeOfKeyFields(version, detail));

@@ -15,7 +15,11 @@ namespace kvorum::etcd::wire {
 enum class Detail { kAll, kNoValue, kNoValueOrLease };
 
 using wire_format::AppendBytes;
+using wire_format::AppendLength;
 using wire_format::AppendNumber;
+
+// Returns the size of a field below 16 with `size` bytes of content, or 0 if that is 0.
+size_t SizeOfBytes(size_t size);
 
 // Appends a mvccpb.KeyValue as the field `field`, which must be below 16.
 void AppendKey(int field, const tenants::KeyVersion& version, Detail detail, std::string& out);
