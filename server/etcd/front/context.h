@@ -60,8 +60,8 @@ struct Context {
   std::map<uint64_t, FrontCall*> calls;  // the unfinished ones, by serial number
   std::map<TenantId, ScanQueue> scans;   // without idle ones
   uint64_t last_serial = 0;
-  WatchIndex watches;
   Scheduler scheduler;
+  WatchIndex watches{scheduler};
   PendingWrites writes;
   BarrierRounds reads;
   BarrierRounds leases;

@@ -151,7 +151,7 @@ void Front::OnFacts(std::vector<Fact> facts) {
     VisitCalls(*context_, [now](FrontCall& call) { call.Review(now); });
   }
   if (member.view.tenants != before.tenants) {
-    context_->watches.OnImage(*member.view.tenants);
+    context_->watches.OnImage(*before.tenants, *member.view.tenants);
     context_->writes.OnImage(*member.view.tenants);
   }
   context_->reads.OnApplied(member.view.provenance.end_offset);

@@ -1,6 +1,8 @@
 #include <algorithm>
+#include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -8,6 +10,7 @@
 #include "server/base/status_macros.h"
 #include "server/etcd/api/errors.h"
 #include "server/etcd/front/calls.h"
+#include "server/etcd/front/response_parts.h"
 #include "server/etcd/front/watch_events.h"
 #include "server/etcd/front/wire.h"
 #include "server/metadata/tenants/work.h"
@@ -25,37 +28,46 @@ class WatchCall final : public FrontCall {
         next_progress_(context().host.ReadClock().now + kProgressInterval) {}
 
   void Step(int64_t& budget) override {
-    if (has_ended() || !sink().IsWritable()) {
+    if (has_ended()) {
+      budget -= kWatchesPerErasure;
+      OnEnded();
       return;
     }
-    unread_answers_ = 0;
-    Charge({1, 0}).IgnoreError();
-    while (!marked_.empty() && budget > 0 && sink().IsWritable()) {
-      Watch& watch = *marked_.begin()->second;
-      if (!SendEvents(watch, budget)) {
-        return;  // the next tick tries again
+    while (budget > 0 && sink().IsWritable()) {
+      if (events_.has_value()) {
+        if (!ContinueEvents(budget)) {
+          return;
+        }
+      } else if (!requests_.empty()) {
+        if (const absl::Status status = ExecuteQueued(budget); !status.ok()) {
+          Finish(status);
+          return;
+        }
+      } else if (next_notified_.has_value() && context().watches.IsCurrent(grant().tenant)) {
+        NotifyNext(budget);
+      } else if (!marked_.empty()) {
+        events_.emplace(*marked_.begin()->second, FragmentBytes());
+      } else {
+        HoldResponse(0);
+        MaybeAnswerProgress();
+        if (!owes_progress_ && !next_notified_.has_value()) {
+          return;
+        }
+        break;  // the index has yet to catch up
       }
     }
-    if (marked_.empty()) {
-      MaybeAnswerProgress();
-    } else if (sink().IsWritable()) {
+    if (sink().IsWritable()) {
       Schedule();
     }
   }
 
   void OnTick(TimePoint now) override {
-    if (!marked_.empty()) {
+    if (now >= next_progress_) {
+      next_progress_ = now + kProgressInterval;
+      next_notified_ = next_notified_.value_or(INT64_MIN);
+    }
+    if (events_.has_value() || next_notified_.has_value()) {
       Schedule();
-    }
-    if (now < next_progress_) {
-      return;
-    }
-    next_progress_ = now + kProgressInterval;
-    for (auto& [id, watch] : watches_) {
-      if (!std::exchange(watch.has_sent_events, false) && watch.wants_progress &&
-          IsCurrent(watch) && sink().IsWritable()) {
-        Answer(ResponseFor(id));
-      }
     }
   }
 
@@ -65,18 +77,34 @@ class WatchCall final : public FrontCall {
   static constexpr tenants::Revision kMaxLead = 1'000'000'000;
   static constexpr int64_t kNoWatch = -1;
   static constexpr size_t kBytesPerWatch = 256;
-  static constexpr size_t kFragmentSlackBytes = size_t{512} << 10;
-  static constexpr size_t kUnchargedBytes = size_t{64} << 10;
-  static constexpr size_t kMaxUnreadAnswers = 100'000;
+  static constexpr size_t kBytesPerRequest = 64;
+  static constexpr int kWatchesPerErasure = 1'000;
+  static constexpr int64_t kWorkOfAnswer = 4;
 
+  // No answer may interrupt a response or its fragments, so requests wait for its end. They also
+  // wait while the client does not read.
   absl::Status Handle(std::string_view message) override {
+    Schedule();
+    if (!events_.has_value() && requests_.empty() && sink().IsWritable()) {
+      return Execute(message);
+    }
+    requests_.emplace_back(message);
+    request_bytes_ += kBytesPerRequest + message.size();
+    return Charge({1, request_bytes_});
+  }
+
+  absl::Status ExecuteQueued(int64_t& budget) {
+    const std::string message = std::move(requests_.front());
+    requests_.pop_front();
+    request_bytes_ -= kBytesPerRequest + message.size();
+    Charge({1, request_bytes_}).IgnoreError();
+    budget -= kWorkOfAnswer + tenants::WorkOfBytes(message.size());
+    return Execute(message);
+  }
+
+  absl::Status Execute(std::string_view message) {
     etcdserverpb::WatchRequest request;
     KVORUM_RETURN_IF_ERROR(Parse(message, request));
-    // Answers are queued even if the client does not read, so their number is limited.
-    if (!sink().IsWritable() && ++unread_answers_ > kMaxUnreadAnswers) {
-      return ToStatus(Error::kTooManyRequests);
-    }
-    Schedule();
     if (request.has_create_request()) {
       return Create(request.create_request());
     }
@@ -90,9 +118,15 @@ class WatchCall final : public FrontCall {
     return absl::OkStatus();
   }
 
+  // The scheduler keeps the call alive until a large number of watches is erased.
   void OnEnded() override {
-    while (!watches_.empty()) {
+    events_.reset();
+    HoldResponse(0);
+    for (int i = 0; i < kWatchesPerErasure && !watches_.empty(); ++i) {
       Erase(watches_.begin());
+    }
+    if (!watches_.empty()) {
+      Schedule();
     }
   }
 
@@ -128,7 +162,6 @@ class WatchCall final : public FrontCall {
                 .key = request.key().empty() ? std::string(1, '\0') : request.key(),
                 .range_end = request.range_end(),
                 .start = request.start_revision(),
-                .cursor = request.start_revision(),
                 .sends_puts = std::ranges::count(request.filters(), Request::NOPUT) == 0,
                 .sends_deletions = std::ranges::count(request.filters(), Request::NODELETE) == 0,
                 .with_previous = request.prev_kv(),
@@ -161,8 +194,9 @@ class WatchCall final : public FrontCall {
 
   void Begin(Watch& watch) {
     const tenants::Revision revision = keyspace().revision();
-    watch.cursor = watch.start == 0 ? revision + 1 : watch.start;
-    if (watch.cursor - revision > kMaxLead || watch.cursor < keyspace().compacted()) {
+    watch.cursor = {watch.start == 0 ? revision + 1 : watch.start, 0};
+    starts_.insert(watch.start);
+    if (watch.cursor.revision - revision > kMaxLead || watch.cursor.revision < keyspace().compacted()) {
       ReportCompaction(watch);
     } else if (watch.cursor > revision) {
       context().watches.Add(grant().tenant, revision, watch);
@@ -190,6 +224,7 @@ class WatchCall final : public FrontCall {
       context().watches.Remove(grant().tenant, watch);
     }
     marked_.erase(watch.turn);
+    starts_.erase(starts_.find(watch.start));
     held_.Resize({watches_.size() - 1, held_.amount().bytes - BytesOf(watch)});
     --context().counters[grant().tenant].watches;
     watches_.erase(at);
@@ -213,73 +248,126 @@ class WatchCall final : public FrontCall {
     Answer(response);
   }
 
-  // Gives the first marked watch its turn. Returns false if the budget cannot hold the
-  // response.
-  bool SendEvents(Watch& watch, int64_t& budget) {
-    const tenants::Keyspace& keys = keyspace();
-    if (watch.cursor < keys.trimmed()) {
-      marked_.erase(watch.turn);
+  size_t FragmentBytes() const {
+    constexpr size_t kSlackBytes = size_t{512} << 10;
+    return context().member.config.max_request_bytes + kSlackBytes;
+  }
+
+  // Works on the response in progress. Returns false if the call has ended, or if it must wait for
+  // the budget of responses, which the next tick checks again.
+  bool ContinueEvents(int64_t& budget) {
+    Watch& watch = *marked_.begin()->second;
+    if (!events_->CanRead(keyspace())) {
       ++context().counters[grant().tenant].cancelled_watches;
+      if (has_begun_message_ || is_between_fragments_) {
+        Finish(ToStatus(Error::kTimeout));  // the client resumes, and learns of the compaction
+        return false;
+      }
+      events_.reset();
+      marked_.erase(watch.turn);
       ReportCompaction(watch);
       return true;
     }
-    const WatchEvents found = FindEvents(keys, watch, budget);
-    if (!found.events.empty()) {
-      if (found.bytes > kUnchargedBytes &&
-          !Charge({1, std::min(found.bytes, kLargestCharge)}).ok()) {
-        return false;
-      }
-      std::string head;
-      context().member.AppendHeader(grant().tenant, found.last, head);
-      wire::AppendNumber(etcdserverpb::WatchResponse::kWatchIdFieldNumber, watch.id, head);
-      const size_t fragment_bytes = context().member.config.max_request_bytes + kFragmentSlackBytes;
-      for (std::string& message : EncodeEvents(found, watch, head, fragment_bytes)) {
-        sink().Send(std::move(message));
-      }
-      if (found.bytes > kUnchargedBytes && sink().IsWritable()) {
-        Charge({1, 0}).IgnoreError();
-      }
-      watch.has_sent_events = true;
-      budget -= tenants::WorkOfBytes(found.bytes);
+    if (!events_->Measure(keyspace(), budget)) {
+      return true;
     }
-    marked_.erase(watch.turn);
-    watch.cursor = std::max(watch.cursor, found.last + 1);
-    if (watch.cursor > keys.revision()) {
-      context().watches.Add(grant().tenant, keys.revision(), watch);
-    } else {
-      Enqueue(watch);
+    if (events_->size() > 0 && !SendEvents(watch, budget)) {
+      return false;
+    }
+    if (events_->size() == 0) {
+      EndResponse(watch);
     }
     return true;
   }
 
-  // Returns true if the watch has sent every event up to the newest revision, and has begun.
-  bool IsCurrent(const Watch& watch) const {
-    KVORUM_MUTANT(ProgressBeforeStart, return watch.state == Watch::State::kIdle);
-    return watch.state == Watch::State::kIdle && watch.start <= keyspace().revision();
+  // Sends the next part. Returns false if the budget of responses cannot hold it.
+  bool SendEvents(Watch& watch, int64_t& budget) {
+    std::string part;
+    if (!has_begun_message_) {
+      if (events_->size() > ResponseParts::kPartBytes &&
+          !HoldResponse(BufferedBytes(events_->size()))) {
+        return false;
+      }
+      using Response = etcdserverpb::WatchResponse;
+      context().member.AppendHeader(grant().tenant, events_->revision(), part);
+      wire::AppendNumber(Response::kWatchIdFieldNumber, watch.id, part);
+      wire::AppendNumber(Response::kFragmentFieldNumber, events_->is_fragment() ? 1 : 0, part);
+      sink().BeginMessage(part.size() + events_->size());
+      has_begun_message_ = true;
+      watch.has_sent_events = true;
+      budget -= kWorkOfAnswer;
+    }
+    events_->TakePart(keyspace(), budget, part);
+    if (!part.empty()) {
+      sink().SendPart(std::move(part));
+    }
+    return true;
+  }
+
+  void EndResponse(Watch& watch) {
+    has_begun_message_ = false;
+    is_between_fragments_ = events_->is_fragment();
+    watch.cursor = std::max(watch.cursor, events_->end());
+    if (is_between_fragments_) {
+      events_.emplace(watch, FragmentBytes(), watch.cursor.revision);
+      return;
+    }
+    events_.reset();
+    marked_.erase(watch.turn);
+    if (const tenants::Revision newest = keyspace().revision(); watch.cursor.revision > newest) {
+      context().watches.Add(grant().tenant, newest, watch);
+    } else {
+      Enqueue(watch);
+    }
+  }
+
+  // Returns true if the watch that starts at `start` has begun.
+  bool HasBegun(tenants::Revision start) const {
+    KVORUM_MUTANT(ProgressBeforeStart, return true);
+    return start <= keyspace().revision();
+  }
+
+  // Sends the periodic progress of the next watch. REQUIRES: the index is current.
+  void NotifyNext(int64_t& budget) {
+    const auto next = watches_.lower_bound(*next_notified_);
+    --budget;
+    if (next == watches_.end()) {
+      next_notified_.reset();
+      return;
+    }
+    auto& [id, watch] = *next;
+    next_notified_ = id < INT64_MAX ? std::optional(id + 1) : std::nullopt;
+    if (!std::exchange(watch.has_sent_events, false) && watch.wants_progress &&
+        watch.state == Watch::State::kIdle && HasBegun(watch.start)) {
+      Answer(ResponseFor(id));
+      budget -= kWorkOfAnswer;
+    }
   }
 
   // An answer promises that no watch of the stream will send an event up to its revision.
   void MaybeAnswerProgress() {
-    if (!owes_progress_ || !marked_.empty()) {
+    if (!owes_progress_ || !marked_.empty() || !context().watches.IsCurrent(grant().tenant)) {
       return;
     }
     owes_progress_ = false;
-    if (!watches_.empty() && std::ranges::all_of(watches_, [this](const auto& entry) {
-          return entry.second.state == Watch::State::kCompacted || IsCurrent(entry.second);
-        })) {
+    if (!starts_.empty() && HasBegun(*starts_.rbegin())) {
       Answer(ResponseFor(kNoWatch));
     }
   }
 
-  static constexpr size_t kLargestCharge = size_t{128} << 20;
-
   Budget::Lease held_;  // of the budget of watches
   std::map<int64_t, Watch> watches_;
-  std::map<uint64_t, Watch*> marked_;  // by turn
+  std::map<uint64_t, Watch*> marked_;        // by turn
+  std::multiset<tenants::Revision> starts_;  // of all watches
+  std::optional<WatchEvents> events_;        // the response in progress, of the first marked watch
+  bool has_begun_message_ = false;
+  bool is_between_fragments_ = false;
+  std::deque<std::string> requests_;
+  size_t request_bytes_ = 0;
   uint64_t last_turn_ = 0;
   int64_t next_id_ = 0;
   bool owes_progress_ = false;
-  size_t unread_answers_ = 0;
+  std::optional<int64_t> next_notified_;  // the id with which periodic progress continues
   TimePoint next_progress_;
 };
 

@@ -1,82 +1,137 @@
 #include "server/etcd/front/watch_events.h"
 
 #include <algorithm>
-#include <optional>
+#include <utility>
 
-#include "etcd/rpc.pb.h"
+#include "server/etcd/front/response_parts.h"
 #include "server/etcd/front/wire.h"
 #include "server/metadata/tenants/range_reader.h"
+#include "server/metadata/tenants/work.h"
 
 namespace kvorum::etcd {
 namespace {
 
-constexpr size_t kRevisionsPerResponse = 1'000;
-constexpr size_t kBytesPerResponse = size_t{1} << 20;
+// Walks the changes that a watch sends. After a run of others, it tries to find the next one
+// through the versions of the watch's keys, so that a watch of a few keys skips a long history.
+class EventFinder {
+ public:
+  EventFinder(const tenants::Keyspace& keyspace, const Watch& watch, tenants::Place from)
+      : keyspace_(keyspace), watch_(watch), at_(keyspace.changes().lower_bound(from)) {}
 
-size_t BytesOfEvent(const tenants::Change& change, const Watch& watch) {
-  return static_cast<size_t>(
-      (change.after ? change.after.charged_bytes() : static_cast<int64_t>(change.key().size())) +
-      (watch.with_previous ? change.before.charged_bytes() : 0));
-}
-
-// Finds the first revision from `from` on that changes the range, through the versions of its keys.
-// Returns nullopt if that takes more than `max_steps`.
-std::optional<tenants::Revision> FindNextChange(const tenants::Keyspace& keyspace,
-                                                const tenants::KeyRange& range,
-                                                tenants::Revision from, int64_t max_steps) {
-  tenants::RangeReader reader(keyspace, range, {from, 0});
-  tenants::Revision next = keyspace.revision() + 1;
-  while (reader.steps() < max_steps && reader.Next()) {
-    next = std::min(next, reader.next_change().value_or(tenants::Place{next, 0}).revision);
+  // Returns the place of the next change to examine.
+  tenants::Place place() const {
+    return at_ == keyspace_.changes().end() ? tenants::Place::After(keyspace_.revision())
+                                            : at_->key;
   }
-  return reader.steps() < max_steps ? std::optional(next) : std::nullopt;
-}
+
+  // Moves to the next event. Returns null at the end of the history or of `budget`.
+  const tenants::Change* Find(int64_t& budget) {
+    for (int64_t misses = 0, next_skip = 4; budget > 0 && at_ != keyspace_.changes().end();) {
+      budget -= tenants::WorkOfKey(at_->value.key());
+      if (watch_.Matches(at_->value)) {
+        return &at_->value;
+      }
+      ++at_;
+      if (++misses == next_skip) {
+        next_skip *= 2;
+        Skip(kStepsOfOneKey + misses, budget);
+      }
+    }
+    return nullptr;
+  }
+
+  void Pass() { ++at_; }
+
+ private:
+  static constexpr int64_t kStepsOfOneKey = 24;
+
+  // Does nothing if the range's keys take more than `max_steps`.
+  void Skip(int64_t max_steps, int64_t& budget) {
+    const tenants::KeyRange range = watch_.range();
+    tenants::RangeReader reader(keyspace_, range, place());
+    tenants::Place next = tenants::Place::After(keyspace_.revision());
+    while (reader.steps() < max_steps && reader.Next()) {
+      next = std::min(next, reader.next_change().value_or(next));
+    }
+    budget -= reader.steps();
+    if (reader.steps() < max_steps) {
+      at_ = keyspace_.changes().lower_bound(next);
+    }
+  }
+
+  const tenants::Keyspace& keyspace_;
+  const Watch& watch_;
+  tenants::Keyspace::Changes::const_iterator at_;
+};
 
 }  // namespace
 
-WatchEvents FindEvents(const tenants::Keyspace& keyspace, const Watch& watch, int64_t& budget) {
-  const int64_t slice = budget;
-  WatchEvents found{.last = watch.cursor - 1};
-  size_t revisions = 0;
-  const tenants::Keyspace::Changes& changes = keyspace.changes();
-  for (auto at = changes.lower_bound(tenants::Place{watch.cursor, 0}); at != changes.end(); ++at) {
-    const tenants::Revision revision = at->key.revision;
-    if (revision != found.last && found.last >= watch.cursor &&
-        (budget <= 0 || revisions >= kRevisionsPerResponse || found.bytes >= kBytesPerResponse)) {
-      // A watch of a few keys skips the changes of all others.
-      if (found.events.empty()) {
-        found.last =
-            FindNextChange(keyspace, watch.range(), revision, slice).value_or(revision) - 1;
-        budget -= slice;
-      }
-      return found;
-    }
-    found.last = revision;
-    --budget;
-    if (watch.Matches(at->value)) {
-      revisions += found.events.empty() || found.events.back().revision != revision ? 1 : 0;
-      found.events.push_back({revision, &at->value});
-      found.bytes += BytesOfEvent(at->value, watch);
-    }
-  }
-  found.last = keyspace.revision();
-  return found;
+WatchEvents::WatchEvents(const Watch& watch, size_t fragment_bytes, tenants::Revision continued)
+    : watch_(watch),
+      fragment_bytes_(fragment_bytes),
+      continued_(continued),
+      end_(watch.cursor),
+      last_(continued) {}
+
+bool WatchEvents::CanRead(const tenants::Keyspace& keyspace) const {
+  return (is_measured_ && !unencoded_.has_value()) ||
+         tenants::CanReadAt(keyspace, unencoded_.value_or(end_));
 }
 
-std::vector<std::string> EncodeEvents(const WatchEvents& found, const Watch& watch,
-                                      const std::string& head, size_t fragment_bytes) {
-  std::vector<std::string> messages(1);
-  messages.back().reserve(head.size() + std::min(found.bytes, fragment_bytes));
-  messages.back() = head;
-  for (const WatchEvents::Event& event : found.events) {
-    if (watch.may_fragment && messages.back().size() > head.size() &&
-        messages.back().size() + BytesOfEvent(*event.change, watch) >= fragment_bytes) {
-      wire::AppendNumber(etcdserverpb::WatchResponse::kFragmentFieldNumber, 1, messages.back());
-      messages.push_back(head);
-    }
-    wire::AppendEvent(event.revision, *event.change, watch.with_previous, messages.back());
+bool WatchEvents::IsFull(tenants::Revision revision, size_t bytes) const {
+  constexpr size_t kRevisionsPerResponse = 1'000;
+  constexpr size_t kBytesPerResponse = size_t{1} << 20;
+  if (watch_.may_fragment && size_ + bytes >= fragment_bytes_) {
+    return true;
   }
-  return messages;
+  return revision != last_ &&
+         (continued_ != 0 || revisions_ >= kRevisionsPerResponse || size_ >= kBytesPerResponse);
+}
+
+bool WatchEvents::Measure(const tenants::Keyspace& keyspace, int64_t& budget) {
+  if (is_measured_) {
+    return true;
+  }
+  EventFinder finder(keyspace, watch_, end_);
+  for (; const tenants::Change* change = finder.Find(budget); finder.Pass()) {
+    const tenants::Place place = finder.place();
+    const size_t bytes = wire::SizeOfEvent(place.revision, *change, watch_.with_previous);
+    if (size_ > 0 && IsFull(place.revision, bytes)) {
+      is_fragment_ = place.revision == last_;
+      break;
+    }
+    revisions_ += std::exchange(last_, place.revision) != place.revision ? 1 : 0;
+    size_ += bytes;
+    if (size_ <= ResponseParts::kPartBytes) {
+      wire::AppendEvent(place.revision, *change, watch_.with_previous, encoded_);
+      budget -= tenants::WorkOfBytes(bytes);
+    } else if (!unencoded_.has_value()) {
+      unencoded_ = place;
+    }
+  }
+  end_ = finder.place();
+  is_measured_ = is_fragment_ || end_.revision != last_;
+  return is_measured_;
+}
+
+void WatchEvents::TakePart(const tenants::Keyspace& keyspace, int64_t& budget, std::string& out) {
+  size_ -= encoded_.size();
+  out += std::exchange(encoded_, {});
+  if (!unencoded_.has_value()) {
+    return;
+  }
+  EventFinder finder(keyspace, watch_, *unencoded_);
+  for (; size_ > 0 && out.size() < ResponseParts::kPartBytes; finder.Pass()) {
+    const tenants::Change* change = finder.Find(budget);
+    if (change == nullptr) {
+      break;
+    }
+    const size_t before = out.size();
+    wire::AppendEvent(finder.place().revision, *change, watch_.with_previous, out);
+    size_ -= out.size() - before;
+    budget -= tenants::WorkOfBytes(out.size() - before);
+  }
+  unencoded_ = finder.place();
 }
 
 }  // namespace kvorum::etcd

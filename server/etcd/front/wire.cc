@@ -48,23 +48,39 @@ void AppendKey(int field, const tenants::KeyVersion& version, Detail detail, std
   }
 }
 
+namespace {
+
+size_t SizeOfDeletedKey(tenants::Revision revision, const tenants::Change& change) {
+  return SizeOfBytes(change.key().size()) + SizeOfNumber(revision);
+}
+
+size_t SizeOfEventFields(tenants::Revision revision, const tenants::Change& change,
+                         bool with_previous) {
+  return (change.after
+              ? SizeOfKey(change.after, Detail::kAll)
+              : SizeOfNumber(Event::DELETE) + SizeOfBytes(SizeOfDeletedKey(revision, change))) +
+         (with_previous && change.before ? SizeOfKey(change.before, Detail::kAll) : 0);
+}
+
+}  // namespace
+
+size_t SizeOfEvent(tenants::Revision revision, const tenants::Change& change, bool with_previous) {
+  return SizeOfBytes(SizeOfEventFields(revision, change, with_previous));
+}
+
 void AppendEvent(tenants::Revision revision, const tenants::Change& change, bool with_previous,
                  std::string& out) {
-  constexpr int kEvents = etcdserverpb::WatchResponse::kEventsFieldNumber;
-  const bool has_previous = with_previous && change.before;
-  const size_t previous_size = has_previous ? SizeOfKey(change.before, Detail::kAll) : 0;
+  AppendLength(etcdserverpb::WatchResponse::kEventsFieldNumber,
+               SizeOfEventFields(revision, change, with_previous), out);
   if (change.after) {
-    AppendLength(kEvents, SizeOfKey(change.after, Detail::kAll) + previous_size, out);
     AppendKey(Event::kKvFieldNumber, change.after, Detail::kAll, out);
   } else {
-    const size_t key_size = SizeOfBytes(change.key().size()) + SizeOfNumber(revision);
-    AppendLength(kEvents, SizeOfNumber(Event::DELETE) + SizeOfBytes(key_size) + previous_size, out);
     AppendNumber(Event::kTypeFieldNumber, Event::DELETE, out);
-    AppendLength(Event::kKvFieldNumber, key_size, out);
+    AppendLength(Event::kKvFieldNumber, SizeOfDeletedKey(revision, change), out);
     AppendBytes(KeyValue::kKeyFieldNumber, change.key(), out);
     AppendNumber(KeyValue::kModRevisionFieldNumber, revision, out);
   }
-  if (has_previous) {
+  if (with_previous && change.before) {
     AppendKey(Event::kPrevKvFieldNumber, change.before, Detail::kAll, out);
   }
 }

@@ -29,5 +29,7 @@ size_t SizeOfKey(const tenants::KeyVersion& version, Detail detail);
 // Appends the change as one of a WatchResponse's events.
 void AppendEvent(tenants::Revision revision, const tenants::Change& change, bool with_previous,
                  std::string& out);
+// Returns the number of bytes that AppendEvent appends.
+size_t SizeOfEvent(tenants::Revision revision, const tenants::Change& change, bool with_previous);
 
 }  // namespace kvorum::etcd::wire

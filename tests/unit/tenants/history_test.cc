@@ -138,18 +138,33 @@ class HistoryTest : public TenantWorld, public ::testing::WithParamInterface<uin
 
   // The events turn the state before the first revision into the newest one.
   void CheckAnyWatch() {
-    etcd::Watch watch{.key = AnyKey(), .range_end = AnyEnd(), .cursor = AnyRevision() + 1};
-    State state = states_.at(watch.cursor - 1);
-    while (watch.cursor <= keyspace().revision()) {
-      int64_t budget = random_.Between(1, 12);
-      const etcd::WatchEvents found = etcd::FindEvents(keyspace(), watch, budget);
-      for (const auto& [revision, change] : found.events) {
-        const std::string key(change->key());
-        ASSERT_EQ(change->before ? change->before.fields().mod_revision : 0, state[key].modified);
-        state[key].modified = change->after ? revision : 0;
+    const Revision first = AnyRevision();
+    etcd::Watch watch{.key = AnyKey(),
+                      .range_end = AnyEnd(),
+                      .cursor = Place::After(first),
+                      .with_previous = true,
+                      .may_fragment = random_.OneIn(1, 2)};
+    State state = states_.at(first);
+    for (Revision continued = 0, covered = first; watch.cursor.revision <= keyspace().revision();) {
+      etcd::WatchEvents found(watch, /*fragment_bytes=*/60, continued);
+      for (int64_t budget = 0; !found.Measure(keyspace(), budget = random_.Between(1, 12));) {
       }
-      ASSERT_GE(found.last, watch.cursor);
-      watch.cursor = found.last + 1;
+      std::string message;
+      for (int64_t budget = 0; found.size() > 0;) {
+        found.TakePart(keyspace(), budget = 1, message);
+      }
+      etcdserverpb::WatchResponse response;
+      ASSERT_TRUE(response.ParseFromString(message));
+      for (const mvccpb::Event& event : response.events()) {
+        const mvccpb::KeyValue& kv = event.kv();
+        ASSERT_TRUE(kv.mod_revision() > covered && kv.mod_revision() <= found.revision());
+        ASSERT_EQ(event.prev_kv().mod_revision(), state[kv.key()].modified);
+        state[kv.key()].modified = event.type() == mvccpb::Event::PUT ? kv.mod_revision() : 0;
+      }
+      ASSERT_GT(found.end(), watch.cursor);
+      watch.cursor = found.end();
+      continued = found.is_fragment() ? found.revision() : 0;
+      covered = found.revision() - (found.is_fragment() ? 1 : 0);
     }
     for (const auto& [key, version] : states_.rbegin()->second) {
       EXPECT_TRUE(!watch.range().Contains(key) || state[key].modified == version.modified);
