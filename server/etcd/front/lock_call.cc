@@ -54,6 +54,25 @@ rpc::TxnRequest DeleteIfCreatedAt(const v3electionpb::LeaderKey& own) {
   return txn;
 }
 
+// Deletes the key of a contender that has given up. Its client may have repeated the call on
+// another member long before this runs. So the key stays if it holds the lock, or if it was written
+// after `written`, which a repetition does while it waits.
+rpc::TxnRequest Withdraw(const v3electionpb::LeaderKey& own, tenants::Revision written) {
+  rpc::TxnRequest txn;
+  rpc::Compare& none_older = *txn.add_compare();
+  none_older.set_key(own.name() + '/');
+  none_older.set_range_end(own.name() + static_cast<char>('/' + 1));
+  none_older.set_target(rpc::Compare::CREATE);
+  none_older.set_result(rpc::Compare::GREATER);
+  none_older.set_create_revision(own.rev() - 1);
+  rpc::TxnRequest& deletion = *txn.add_failure()->mutable_request_txn() = DeleteIfCreatedAt(own);
+  rpc::Compare& unchanged = *deletion.add_compare();
+  unchanged.set_key(own.key());
+  unchanged.set_target(rpc::Compare::MOD);
+  unchanged.set_mod_revision(written);
+  return txn;
+}
+
 class LockCall final : public FrontCall {
  public:
   using FrontCall::FrontCall;
@@ -90,9 +109,8 @@ class LockCall final : public FrontCall {
   // the client continues with the same key elsewhere.
   void OnEnded() override {
     CancelWatch();
-    if (is_waiting_ && was_cancelled() && !context().member.is_stopping) {
-      is_waiting_ = false;
-      InnerCall::Start(context(), grant(), Method::kTxn, DeleteIfCreatedAt(own_),
+    if (written_ != 0 && was_cancelled() && !context().member.is_stopping) {
+      InnerCall::Start(context(), grant(), Method::kTxn, Withdraw(own_, std::exchange(written_, 0)),
                        [](const auto&) {});
     }
   }
@@ -175,17 +193,25 @@ class LockCall final : public FrontCall {
         done.succeeded() ? nullptr : &done.responses(0).response_range().kvs(0);
     header_ = done.header();
     own_.set_rev(existing == nullptr ? header_.revision() : existing->create_revision());
-    // A key that existed may be the holder, which a cancelled repetition must not release.
-    is_waiting_ = existing == nullptr;
+    written_ = existing == nullptr ? header_.revision() : 0;
     if (has_ended()) {
       OnEnded();
     } else if (existing != nullptr && method() == Method::kCampaign &&
                existing->value() != value_) {
-      Ask<rpc::TxnResponse>(Method::kTxn, PutIfCreatedAt(own_, value_),
-                            [this](const auto&) { AwaitOlderKeys(); });
+      RewriteOwnKey();
     } else {
       AwaitOlderKeys();
     }
+  }
+
+  void RewriteOwnKey() {
+    Ask<rpc::TxnResponse>(
+        Method::kTxn, PutIfCreatedAt(own_, value_),
+        [this](const rpc::TxnResponse& done) {
+          written_ = done.succeeded() ? done.header().revision() : 0;
+          has_ended() ? OnEnded() : AwaitOlderKeys();
+        },
+        /*outlives_call=*/true);
   }
 
   // Waits for the next older key to go, so that a release wakes only one contender.
@@ -200,8 +226,9 @@ class LockCall final : public FrontCall {
         Finish(ToStatus(Error::kLockSessionExpired));
       } else if (const auto& found = read.responses(0).response_range(); found.kvs().empty()) {
         Win(read.header());
+      } else if (written_ == 0) {
+        RewriteOwnKey();
       } else {
-        is_waiting_ = true;
         AwaitDeletion(found.kvs(0).key(), read.header().revision() + 1);
       }
     });
@@ -221,7 +248,6 @@ class LockCall final : public FrontCall {
   }
 
   void Win(const rpc::ResponseHeader& header) {
-    is_waiting_ = false;
     if (method() == Method::kLock) {
       v3lockpb::LockResponse response;
       *response.mutable_header() = header;
@@ -239,7 +265,7 @@ class LockCall final : public FrontCall {
 
   void FindLeader() {
     const rpc::RangeRequest range = FirstContender(own_.name(), rpc::RangeRequest::ASCEND);
-    Ask<rpc::RangeResponse>(Method::kRange, range, [this, range](const rpc::RangeResponse& found) {
+    Ask<rpc::RangeResponse>(Method::kRange, range, [this](const rpc::RangeResponse& found) {
       leader_key_.clear();
       if (!found.kvs().empty()) {
         SendLeader(found.header(), found.kvs(0));
@@ -248,13 +274,30 @@ class LockCall final : public FrontCall {
         Finish(found.kvs().empty() ? ToStatus(Error::kElectionNoLeader) : absl::OkStatus());
         return;
       }
-      rpc::WatchRequest request;
-      request.mutable_create_request()->set_key(range.key());
-      request.mutable_create_request()->set_range_end(range.range_end());
-      request.mutable_create_request()->set_start_revision(found.header().revision() + 1);
-      watch_ = Ask<rpc::WatchResponse>(Method::kWatch, request,
-                                       [this](const auto& response) { Observe(response); });
+      ObserveAfter(found.header().revision());
     });
+  }
+
+  // Waits until the client has read the earlier leaders. The history has those that follow.
+  void ObserveAfter(tenants::Revision revision) {
+    observed_ = sink().IsWritable() ? 0 : revision;
+    if (observed_ != 0) {
+      return;
+    }
+    const rpc::RangeRequest range = FirstContender(own_.name(), rpc::RangeRequest::ASCEND);
+    rpc::WatchRequest request;
+    request.mutable_create_request()->set_key(range.key());
+    request.mutable_create_request()->set_range_end(range.range_end());
+    request.mutable_create_request()->set_start_revision(revision + 1);
+    request.mutable_create_request()->set_fragment(true);
+    watch_ = Ask<rpc::WatchResponse>(Method::kWatch, request,
+                                     [this](const auto& response) { Observe(response); });
+  }
+
+  void Step(int64_t& /*budget*/) override {
+    if (!has_ended() && observed_ != 0) {
+      ObserveAfter(observed_);
+    }
   }
 
   void Observe(const rpc::WatchResponse& response) {
@@ -273,11 +316,12 @@ class LockCall final : public FrontCall {
         SendLeader(header, event.kv());
       }
     }
-    if (!sink().IsWritable()) {
-      Finish(ToStatus(Error::kTooManyRequests));  // the client has stopped reading
-    } else if (starts_over) {
+    if (starts_over) {
       CancelWatch();
       FindLeader();
+    } else if (!response.events().empty() && !response.fragment() && !sink().IsWritable()) {
+      CancelWatch();
+      ObserveAfter(response.header().revision());
     }
   }
 
@@ -307,7 +351,8 @@ class LockCall final : public FrontCall {
   rpc::ResponseHeader header_;  // of the transaction that wrote or found the own key
   std::string leader_key_;
   std::shared_ptr<InnerCall> watch_;
-  bool is_waiting_ = false;
+  tenants::Revision written_ = 0;   // at which this call has last put its key, or 0
+  tenants::Revision observed_ = 0;  // at which Observe has paused for its client, or 0
 };
 
 }  // namespace
