@@ -95,3 +95,14 @@ func TestQuotaNeedsNoUpkeep(t *testing.T) {
 	ok(client.Delete(ctx, "0"))(t)
 	ok(client.Put(ctx, "new", value))(t)
 }
+
+// Without an order, etcd sorts only the first keys, one more than the limit.
+func TestALimitAppliesAfterTheSort(t *testing.T) {
+	t.Parallel()
+	client, ctx := cluster.Start(t, cluster.Options{Size: 1}).Client(clientv3.Config{}), bounded(t)
+	for _, key := range []string{"c", "b", "a"} {
+		ok(client.Put(ctx, key, ""))(t)
+	}
+	oldest := ok(client.Get(ctx, "", allKeys, clientv3.WithLimit(1), clientv3.WithSort(clientv3.SortByCreateRevision, clientv3.SortNone)))(t)
+	requireEqual(t, "the oldest key", string(oldest.Kvs[0].Key), "c")
+}

@@ -17,6 +17,15 @@ import (
 
 var sizeAndLimit = regexp.MustCompile(`larger than max \(\d+ vs\. \d+\)`)
 
+// maskLeases removes the leases from a list of keys, because etcd 3.7 omits them by mistake. TestKeysOnlyKeepsTheLease covers them.
+func maskLeases(request *pb.RangeRequest, response *pb.RangeResponse) {
+	for _, kv := range response.GetKvs() {
+		if request.GetKeysOnly() && request.GetSortTarget() != pb.RangeRequest_VALUE {
+			kv.Lease = 0
+		}
+	}
+}
+
 // mask removes the parts of an answer in which two correct servers can differ.
 func mask(request proto.Message, a answer) answer {
 	if a.message == nil {
@@ -36,8 +45,11 @@ func mask(request proto.Message, a answer) answer {
 	switch response := a.message.(type) {
 	case *pb.RangeResponse:
 		maskTies(request.(*pb.RangeRequest), response)
+		maskLeases(request.(*pb.RangeRequest), response)
+	case *pb.RangeStreamResponse:
+		maskLeases(request.(*pb.RangeRequest), response.RangeResponse)
 	case *pb.TxnResponse:
-		maskTiesInTxn(request.(*pb.TxnRequest), response)
+		maskRangesInTxn(request.(*pb.TxnRequest), response)
 	case *pb.LeaseGrantResponse:
 		if request.(*pb.LeaseGrantRequest).ID == 0 {
 			response.ID = min(response.ID, 1)
@@ -72,14 +84,15 @@ func maskTies(request *pb.RangeRequest, response *pb.RangeResponse) {
 	}
 }
 
-func maskTiesInTxn(request *pb.TxnRequest, response *pb.TxnResponse) {
+func maskRangesInTxn(request *pb.TxnRequest, response *pb.TxnResponse) {
 	ops := request.GetFailure()
 	if response.GetSucceeded() {
 		ops = request.GetSuccess()
 	}
 	for i := range min(len(ops), len(response.GetResponses())) {
 		maskTies(ops[i].GetRequestRange(), response.Responses[i].GetResponseRange())
-		maskTiesInTxn(ops[i].GetRequestTxn(), response.Responses[i].GetResponseTxn())
+		maskLeases(ops[i].GetRequestRange(), response.Responses[i].GetResponseRange())
+		maskRangesInTxn(ops[i].GetRequestTxn(), response.Responses[i].GetResponseTxn())
 	}
 }
 

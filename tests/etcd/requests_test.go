@@ -91,6 +91,9 @@ func (g *generator) rangeRequest() *pb.RangeRequest {
 	}
 	if g.percent(40) {
 		r.SortOrder, r.SortTarget = pb.RangeRequest_SortOrder(g.enum(3)), pb.RangeRequest_SortTarget(g.enum(5))
+		if r.SortOrder == pb.RangeRequest_NONE && r.SortTarget != pb.RangeRequest_KEY {
+			r.Limit = 0 // etcd would sort only the first keys; see TestALimitAppliesAfterTheSort
+		}
 	}
 	if g.percent(25) {
 		for _, bound := range []*int64{&r.MinModRevision, &r.MaxModRevision, &r.MinCreateRevision, &r.MaxCreateRevision} {

@@ -4,7 +4,6 @@
 #include <compare>
 #include <utility>
 
-#include "server/etcd/front/request_form.h"
 #include "server/metadata/tenants/range_reader.h"
 #include "server/metadata/tenants/work.h"
 
@@ -13,13 +12,8 @@ namespace {
 
 using etcdserverpb::RangeRequest;
 
-// etcd answers `keys_only` from an index that has no leases, unless it needs the values.
 wire::Detail DetailOf(const RangeRequest& options) {
-  if (!options.keys_only()) {
-    return wire::Detail::kAll;
-  }
-  return options.sort_target() == RangeRequest::VALUE ? wire::Detail::kNoValue
-                                                      : wire::Detail::kNoValueOrLease;
+  return options.keys_only() ? wire::Detail::kNoValue : wire::Detail::kAll;
 }
 
 bool IsWithin(int64_t number, int64_t min, int64_t max) {
@@ -102,8 +96,7 @@ bool RangeScan::Collect(const tenants::KeyVersion& version) {
     keys_.pop_back();
   }
   unsorted_ = keys_.size();
-  // Without an order and a filter, etcd sorts only the first keys, one more than the limit.
-  return !has_more_ || options_.sort_order() != RangeRequest::NONE || HasRevisionFilter(options_);
+  return true;
 }
 
 void RangeScan::BeginCounting(const tenants::Keyspace& keyspace) {

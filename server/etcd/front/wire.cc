@@ -20,7 +20,7 @@ size_t SizeOfKeyFields(const tenants::KeyVersion& version, Detail detail) {
   return SizeOfBytes(version.key().size()) + SizeOfNumber(fields.create_revision) +
          SizeOfNumber(fields.mod_revision) + SizeOfNumber(fields.version) +
          (detail == Detail::kAll ? SizeOfBytes(version.value().size()) : 0) +
-         (detail == Detail::kNoValueOrLease ? 0 : SizeOfNumber(fields.lease));
+         SizeOfNumber(fields.lease);
 }
 
 }  // namespace
@@ -43,9 +43,7 @@ void AppendKey(int field, const tenants::KeyVersion& version, Detail detail, std
   if (detail == Detail::kAll && !version.value().empty()) {
     AppendBytes(KeyValue::kValueFieldNumber, version.value(), out);
   }
-  if (detail != Detail::kNoValueOrLease) {
-    AppendNumber(KeyValue::kLeaseFieldNumber, fields.lease, out);
-  }
+  AppendNumber(KeyValue::kLeaseFieldNumber, fields.lease, out);
 }
 
 namespace {

@@ -12,7 +12,7 @@
 namespace kvorum::etcd::wire {
 
 // The parts of a key that a response includes.
-enum class Detail { kAll, kNoValue, kNoValueOrLease };
+enum class Detail { kAll, kNoValue };
 
 using wire_format::AppendBytes;
 using wire_format::AppendLength;
