@@ -17,6 +17,17 @@ import (
 
 var sizeAndLimit = regexp.MustCompile(`larger than max \(\d+ vs\. \d+\)`)
 
+// withoutOlderFields removes the fields of a JSON error that Kvorum keeps from etcd 3.5.
+func withoutOlderFields(object map[string]any) map[string]any {
+	if inStream, isStream := object["error"].(map[string]any); isStream {
+		delete(inStream, "grpc_code")
+		delete(inStream, "http_code")
+	} else if object["error"] == object["message"] {
+		delete(object, "error")
+	}
+	return object
+}
+
 // maskLeases removes the leases from a list of keys, because etcd 3.7 omits them by mistake. TestKeysOnlyKeepsTheLease covers them.
 func maskLeases(request *pb.RangeRequest, response *pb.RangeResponse) {
 	for _, kv := range response.GetKvs() {

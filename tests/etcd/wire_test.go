@@ -191,7 +191,7 @@ func (e *endpoint) post(ctx context.Context, over wire, m method, body io.Reader
 		if m.streams && object["result"] != nil {
 			object = object["result"].(map[string]any)
 		} else if m.streams || response.StatusCode != http.StatusOK {
-			return fmt.Errorf("HTTP %d: %v", response.StatusCode, object)
+			return fmt.Errorf("HTTP %d: %v", response.StatusCode, withoutOlderFields(object))
 		}
 		message, err := fromJSON(object, m.response)
 		if err != nil {

@@ -2,6 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <charconv>
+#include <chrono>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -33,6 +37,24 @@ CallHead HeadOf(const http::Request& request, Method method, bool is_json) {
       .principal = request.peer().principal,
       .address = request.peer().address,
       .requires_leader = request.Find(is_json ? "grpc-metadata-hasleader" : "hasleader") == "true"};
+}
+
+// Parses gRPC's form of a timeout, such as "300m". Returns zero for an empty text.
+std::optional<Duration> ParseGrpcTimeout(std::string_view text) {
+  constexpr std::string_view kUnits = "HMSmun";
+  constexpr double kSeconds[] = {3600, 60, 1, 1e-3, 1e-6, 1e-9};
+  constexpr double kMaxSeconds = 1e9;
+  if (text.empty()) {
+    return Duration::zero();
+  }
+  uint64_t count = 0;
+  const size_t unit = kUnits.find(text.back());
+  const auto [end, error] = std::from_chars(text.data(), &text.back(), count);
+  if (unit == std::string_view::npos || error != std::errc() || end != &text.back()) {
+    return std::nullopt;
+  }
+  return std::chrono::ceil<Duration>(std::chrono::duration<double>(
+      std::min(static_cast<double>(count) * kSeconds[unit], kMaxSeconds)));
 }
 
 absl::Status RefusalOf(const Route& route) {
@@ -106,14 +128,18 @@ std::unique_ptr<http::Exchange> Gateway::OpenGrpc(const http::Request& request,
 std::unique_ptr<http::Exchange> Gateway::OpenJson(const http::Request& request,
                                                   std::string_view path, http::Response& response) {
   const Route* route = FindJsonRoute(path);
+  const std::optional<Duration> timeout = ParseGrpcTimeout(request.Find("grpc-timeout"));
   if (route == nullptr) {
     SendJsonError(response, absl::NotFoundError("Not Found"));
   } else if (request.method() != "POST") {
     SendJsonError(response, absl::UnimplementedError("Method Not Allowed"));
   } else if (!route->method.has_value()) {
     SendJsonError(response, RefusalOf(*route));
+  } else if (!timeout.has_value()) {
+    SendJsonError(response, absl::InvalidArgumentError(fmt::format("invalid grpc-timeout: {}",
+                                                                   request.Find("grpc-timeout"))));
   } else {
-    auto exchange = std::make_unique<JsonExchange>(*route, response, max_message_bytes_);
+    auto exchange = std::make_unique<JsonExchange>(*route, response, max_message_bytes_, *timeout);
     exchange->Start(service_.Open(HeadOf(request, *route->method, /*is_json=*/true), *exchange));
     return exchange;
   }

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "server/base/errors.h"
@@ -43,10 +44,14 @@ int HttpStatusOf(absl::StatusCode code) {
   }
 }
 
-std::string JsonOfError(const absl::Status& status) {
-  std::string text = fmt::format(R"({{"code":{},"message":)", status.raw_code());
-  AppendJsonString(MessageOf(status), text);
-  return text + "}";
+// Also has the fields of etcd 3.5, by which older versions of Patroni recognize an error.
+std::string JsonOfError(const absl::Status& status, bool is_stream) {
+  std::string message;
+  AppendJsonString(MessageOf(status), message);
+  const std::string older = is_stream ? fmt::format(R"("grpc_code":{},"http_code":{})",
+                                                    status.raw_code(), HttpStatusOf(status.code()))
+                                      : R"("error":)" + message;
+  return fmt::format(R"({{"code":{},"message":{},{}}})", status.raw_code(), message, older);
 }
 
 }  // namespace
@@ -56,7 +61,7 @@ void SendJsonError(http::Response& response, const absl::Status& status) {
   const http::Header headers[] = {kJsonContentType, {"WWW-Authenticate", challenge}};
   response.Send(HttpStatusOf(status.code()),
                 {headers, absl::IsUnauthenticated(status) ? size_t{2} : size_t{1}},
-                JsonOfError(status));
+                JsonOfError(status, /*is_stream=*/false));
 }
 
 void JsonExchange::OnBody(std::string_view data) {
@@ -90,6 +95,16 @@ void JsonExchange::OnBody(std::string_view data) {
       whole.swap(request_);
       DeliverJson(whole.append(*piece));
     }
+  }
+}
+
+void JsonExchange::OnTick(TimePoint now) {
+  if (timeout_ == Duration::zero()) {
+    return;
+  }
+  deadline_ = std::min(deadline_, now + timeout_);
+  if (now >= deadline_) {
+    Fail(absl::DeadlineExceededError("context deadline exceeded"));
   }
 }
 
@@ -171,7 +186,7 @@ void JsonExchange::WriteStatus(const absl::Status& status) {
   if (!is_stream) {
     return SendJsonError(response(), status);
   }
-  std::string line = fmt::format("{{\"error\":{}}}\n", JsonOfError(status));
+  std::string line = fmt::format("{{\"error\":{}}}\n", JsonOfError(status, /*is_stream=*/true));
   if (!has_begun_) {
     return response().Send(HttpStatusOf(status.code()), {&kJsonContentType, 1}, std::move(line));
   }

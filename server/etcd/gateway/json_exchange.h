@@ -17,10 +17,13 @@ void SendJsonError(http::Response& response, const absl::Status& status);
 // line and one chunk for each message, because clients parse each chunk separately.
 class JsonExchange final : public CallExchange {
  public:
-  JsonExchange(const Route& route, http::Response& response, size_t max_message_bytes)
-      : CallExchange(route, response, max_message_bytes) {}
+  // The call fails up to two ticks after `timeout`, unless that is zero.
+  JsonExchange(const Route& route, http::Response& response, size_t max_message_bytes,
+               Duration timeout)
+      : CallExchange(route, response, max_message_bytes), timeout_(timeout) {}
 
   void OnBody(std::string_view data) override;
+  void OnTick(TimePoint now) override;
 
   void Send(std::string message) override;
   void BeginMessage(size_t size) override;
@@ -35,6 +38,8 @@ class JsonExchange final : public CallExchange {
   // Passes `text_` to the response.
   void WriteText();
 
+  const Duration timeout_;
+  TimePoint deadline_ = kNever;
   JsonSplitter splitter_;
   std::string request_;  // if it arrives in several pieces
   JsonObjectWriter writer_;

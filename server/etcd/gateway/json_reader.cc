@@ -5,14 +5,15 @@
 
 #include <algorithm>
 #include <charconv>
-#include <cmath>
 #include <cstdint>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
 #include "server/base/status_macros.h"
 
 namespace kvorum::etcd {
@@ -27,8 +28,67 @@ absl::Status InvalidField(const FieldDescriptor& field, std::string_view problem
       fmt::format("the field {} {}", std::string(field.full_name()), problem));
 }
 
-// Accepts a number or a string of digits. A number with a fraction or an exponent must be an
-// integer that a double holds exactly.
+// Returns the digits of a number such as 7.5e+18, or nullopt if it is malformed, has a fraction or
+// has more than 20 digits. A double would round such numbers, and Lua writes all large ones this
+// way.
+std::optional<std::string> PlainIntegerOf(std::string_view number) {
+  constexpr int64_t kMaxDigits = 20;
+  const std::string sign = number.starts_with('-') ? "-" : "";
+  number.remove_prefix(sign.size());
+  const size_t mark = number.find_first_of("eE");
+  int32_t exponent = 0;
+  if (mark != std::string_view::npos &&
+      !absl::SimpleAtoi(std::string(number.substr(mark + 1)), &exponent)) {
+    return std::nullopt;
+  }
+  std::string digits(number.substr(0, mark));
+  const size_t point = std::min(digits.find('.'), digits.size());
+  if (point == 0 || point + 1 == digits.size()) {
+    return std::nullopt;
+  }
+  digits.erase(point, 1);
+  const size_t first = digits.find_first_not_of('0');
+  if (!std::ranges::all_of(digits, absl::ascii_isdigit)) {
+    return std::nullopt;
+  }
+  if (first == std::string::npos) {
+    return "0";
+  }
+  digits = digits.substr(first, digits.find_last_not_of('0') + 1 - first);
+  const int64_t length = static_cast<int64_t>(point) - static_cast<int64_t>(first) + exponent;
+  if (length < std::ssize(digits) || length > kMaxDigits) {
+    return std::nullopt;
+  }
+  digits.resize(static_cast<size_t>(length), '0');
+  return sign + digits;
+}
+
+// Returns `json` with the digits of each integer that has a point or an exponent, or nullopt if
+// there is none.
+std::optional<std::string> WithPlainIntegers(std::string_view json) {
+  std::string plain;
+  size_t copied = 0;
+  for (size_t at = 0; at < json.size(); ++at) {
+    if (json[at] == '"') {
+      for (++at; at < json.size() && json[at] != '"'; ++at) {
+        at += json[at] == '\\' ? 1 : 0;
+      }
+    } else if (json[at] == '-' || absl::ascii_isdigit(json[at])) {
+      const std::string_view number =
+          json.substr(at, json.find_first_not_of("0123456789.eE+-", at) - at);
+      if (const auto digits = number.find_first_of(".eE") == std::string_view::npos
+                                  ? std::nullopt
+                                  : PlainIntegerOf(number)) {
+        plain.append(json.substr(copied, at - copied)).append(*digits);
+        copied = at + number.size();
+      }
+      at += number.size() - 1;
+    }
+  }
+  return copied == 0 ? std::nullopt : std::optional(std::move(plain.append(json.substr(copied))));
+}
+
+// Accepts an integer, also as a string.
 template <typename Integer>
 std::optional<Integer> IntegerOf(const Json& value) {
   const auto narrow = [](auto wide) {
@@ -40,15 +100,10 @@ std::optional<Integer> IntegerOf(const Json& value) {
   if (value.is_number_integer()) {
     return narrow(value.get<int64_t>());
   }
-  if (value.is_number_float()) {
-    const auto real = value.get<double>();
-    return std::abs(real) < 0x1p53 && real == std::trunc(real) ? narrow(static_cast<int64_t>(real))
-                                                               : std::nullopt;
-  }
   if (!value.is_string()) {
     return std::nullopt;
   }
-  const auto& text = value.get_ref<const std::string&>();
+  const std::string text = PlainIntegerOf(value.get_ref<const std::string&>()).value_or("");
   Integer number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   return error == std::errc() && end == text.data() + text.size() ? std::optional(number)
@@ -187,7 +242,9 @@ absl::StatusOr<std::string_view> JsonSplitter::Take(std::string_view& text) {
 }
 
 absl::StatusOr<std::string> JsonToWire(std::string_view json, const Message& prototype) {
-  const Json object = Json::parse(json, /*cb=*/nullptr, /*allow_exceptions=*/false);
+  const std::optional<std::string> plain = WithPlainIntegers(json);
+  const Json object =
+      Json::parse(plain.has_value() ? *plain : json, /*cb=*/nullptr, /*allow_exceptions=*/false);
   if (!object.is_object()) {
     return absl::InvalidArgumentError("the request is not valid JSON in UTF-8");
   }

@@ -132,7 +132,7 @@ TEST_F(GrpcGatewayTest, RefusesEveryOmittedMethodWithAdvice) {
       ++count;
     }
   }
-  EXPECT_GT(count, 20);
+  EXPECT_EQ(count, 8);
   EXPECT_EQ(StatusOf(client.Call("/a.B/C", "")), "12: unknown service a.B");
   EXPECT_EQ(StatusOf(client.Call("/etcdserverpb.KV/C", "")),
             "12: unknown method C for service etcdserverpb.KV");
@@ -141,9 +141,9 @@ TEST_F(GrpcGatewayTest, RefusesEveryOmittedMethodWithAdvice) {
 TEST_F(GrpcGatewayTest, NamesEveryMethodDifferently) {
   std::set<std::string_view> names;
   for (int method = 0; method <= static_cast<int>(Method::kHealth); ++method) {
-    EXPECT_TRUE(names.insert(NameOf(static_cast<Method>(method))).second);
+    EXPECT_TRUE(names.insert(LabelOf(static_cast<Method>(method))).second);
   }
-  EXPECT_EQ(NameOf(Method::kLeaseGrant), "LeaseGrant");
+  EXPECT_EQ(LabelOf(Method::kLeaseGrant), "etcd/LeaseGrant");
 }
 
 TEST_F(GrpcGatewayTest, ReportsHealthAndItsChanges) {
@@ -190,7 +190,7 @@ TEST_F(GrpcGatewayTest, StopEndsStreamsAndFinishesUnaryCalls) {
   EXPECT_EQ(StatusOf(client.Await(lock)), "14: etcdserver: server stopped");
   EXPECT_EQ(client.received(NGHTTP2_GOAWAY), 1);
   EXPECT_THAT(json.ReceiveAll(),
-              HasSubstr(R"({"error":{"code":14,"message":"etcdserver: server stopped"}})"));
+              HasSubstr(R"({"error":{"code":14,"message":"etcdserver: server stopped",)"));
   EXPECT_FALSE(put.is_closed);
   server_->Post([this] { service_.Release(); });
   EXPECT_EQ(StatusOf(client.Await(put)), "0: ");

@@ -104,16 +104,17 @@ TEST_F(JsonGatewayTest, GivesEtcdsErrors) {
     EXPECT_THAT(answer, StartsWith("HTTP/1.1 " + status));
     EXPECT_THAT(answer, HasSubstr(body));
   };
-  expect(PostOnce("/v3/x", "{}"), "404", R"({"code":5,"message":"Not Found"})");
-  expect(Get("/v3/kv/range"), "501", R"({"code":12,"message":"Method Not Allowed"})");
+  expect(PostOnce("/v3/x", "{}"), "404", R"({"code":5,"message":"Not Found","error":"Not Found"})");
+  expect(Get("/v3/kv/range"), "501", R"({"code":12,"message":"Method Not Allowed",)");
   expect(Get("/v2/keys"), "404", "404 page not found\n");
   expect(PostOnce("/version", ""), "405", "Allow: GET\r\n");
   expect(PostOnce("/v3/auth/user/add", "{}"), "501", "`kvorumctl tenant bind`");
   expect(PostOnce("/v3/kv/put", "{}", "Authorization: bad\r\n"), "401",
-         R"({"code":16,"message":"etcdserver: invalid auth token"})");
+         R"({"code":16,"message":"etcdserver: invalid auth token",)");
   expect(PostOnce("/v3/watch", "{}", "Authorization: bad\r\n"), "401",
-         "{\"error\":{\"code\":16,\"message\":\"etcdserver: invalid auth token\"}}\n");
-  expect(PostOnce("/v3/kv/put", R"({"key":)"), "400", R"({"code":3,"message":"unexpected EOF"})");
+         "{\"error\":{\"code\":16,\"message\":\"etcdserver: invalid auth token\","
+         "\"grpc_code\":16,\"http_code\":401}}\n");
+  expect(PostOnce("/v3/kv/put", R"({"key":)"), "400", R"({"code":3,"message":"unexpected EOF",)");
   for (const std::string& body : std::vector<std::string>{
            "null", "[1]", "{]", R"({"key":1})", R"({"key":"*"})", R"({"lease":[1]})",
            R"({"lease":1.5})", R"({"lease":9223372036854775808})", R"({"lease":" 1"})",
@@ -122,6 +123,17 @@ TEST_F(JsonGatewayTest, GivesEtcdsErrors) {
     expect(PostOnce("/v3/kv/put", body), "400", R"({"code":3,)");
   }
   EXPECT_EQ(service_.messages, 0);
+}
+
+TEST_F(JsonGatewayTest, AcceptsBareLineFeedsOnlyInTheHead) {
+  const std::string request =
+      "POST /v3/kv/put HTTP/1.1\nContent-Length: 15\r\nHost: a\n\n{\"key\":\n\"YQ==\"}";
+  TestSocket socket(port());
+  socket.Send(request + request);
+  for (const char byte : request + "GET /version HTTP/1.0\n\n") {
+    socket.Send(std::string(1, byte));
+  }
+  EXPECT_THAT(socket.ReceiveAll(), ::testing::ContainsRegex("YQ==.*YQ==.*YQ==.*etcdserver"));
 }
 
 TEST_F(JsonGatewayTest, RefusesAnOversizedRequestAndKeepsTheConnection) {
