@@ -93,6 +93,11 @@ Gateway::Gateway(Service& service, size_t max_request_bytes)
 
 std::unique_ptr<http::Exchange> Gateway::Open(const http::Request& request,
                                               http::Response& response) {
+  // HAProxy checks its servers with OPTIONS by default.
+  if (request.method() == "OPTIONS") {
+    response.Send(200, {}, "");
+    return nullptr;
+  }
   const std::string_view path = request.path();
   for (const std::string_view prefix : {"/v3/", "/v3beta/"}) {
     if (path.starts_with(prefix)) {

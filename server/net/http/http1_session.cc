@@ -13,6 +13,26 @@
 namespace kvorum::http {
 namespace {
 
+// A shell's `echo` ends lines with only a line feed, which Beast refuses and RFC 9112 allows.
+// Returns `input` with carriage returns up to the end of the head, or nullopt if it lacks none.
+// REQUIRES: `input` starts a line of the head.
+std::optional<std::string> WithCarriageReturns(std::string_view input, size_t max_head_bytes) {
+  std::string fixed;
+  size_t copied = 0;
+  for (size_t start = 0, end = 0; (end = input.find('\n', start)) < max_head_bytes;
+       start = end + 1) {
+    const bool is_bare = end == start || input[end - 1] != '\r';
+    if (is_bare) {
+      fixed.append(input.substr(copied, end - copied)).append("\r\n");
+      copied = end + 1;
+    }
+    if (end == start + (is_bare ? 0 : 1)) {
+      break;
+    }
+  }
+  return copied == 0 ? std::nullopt : std::optional(std::move(fixed.append(input.substr(copied))));
+}
+
 // Serves one request at a time. The response may start while the request's body is still arriving.
 class Http1Session final : public Session, private Response {
  public:
@@ -114,6 +134,11 @@ class Http1Session final : public Session, private Response {
       head_timer_.Restart();
     }
     while (!input.empty() && !is_closing_ && !parser_->is_done()) {
+      if (auto fixed = stage_ == Stage::kHead
+                           ? WithCarriageReturns(input, context_.limits.head_bytes)
+                           : std::nullopt) {
+        input = input_ = *std::move(fixed);
+      }
       const RequestParser::ErrorCode error = parser_->Step(input);
       const bool needs_more = error == boost::beast::http::error::need_more;
       if (error == boost::beast::http::error::header_limit ||
