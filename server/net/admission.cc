@@ -41,7 +41,7 @@ absl::StatusOr<SslHandle> Admission::Accept(const std::string& address, TimePoin
   if (!tls_.has_value()) {
     return SslHandle();
   }
-  SslHandle session = tls_->NewSession();
+  SslHandle session = tls_->NewSession(ticket.own_authorities.get());
   if (session == nullptr) {
     return InvalidRequest("TLS cannot use this controller's certificates");
   }
@@ -54,8 +54,19 @@ absl::StatusOr<std::optional<tls::Certificate>> Admission::Verify(const SSL& ses
   if (sent.empty()) {
     return std::optional<tls::Certificate>();
   }
+  const auto chain_under = [&](std::shared_ptr<const std::vector<tls::Certificate>> authorities) {
+    return std::make_unique<PeerChain>(
+        options_.tls.folder, sent, tls::Role::kClient,
+        PeerChain::Rules{options_.tls.follows_go, std::move(authorities)});
+  };
+  if (ticket.own_authorities != nullptr) {
+    ticket.chain = chain_under(ticket.own_authorities);
+    ticket.has_own_issuer = ticket.chain->FindFault(std::chrono::system_clock::now()).empty();
+  }
+  if (!ticket.has_own_issuer) {
+    ticket.chain = chain_under(nullptr);
+  }
   // The handshake has not seen the revocation lists.
-  ticket.chain = std::make_unique<PeerChain>(options_.tls.folder, sent, tls::Role::kClient);
   if (const std::string fault = ticket.chain->FindFault(std::chrono::system_clock::now());
       !fault.empty()) {
     return InvalidRequest(fault);

@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -41,6 +42,9 @@ class Admission {
     TimePoint login_deadline = kNever;  // kNever once the connection is charged to its principal
     std::unique_ptr<PeerChain> chain;   // null if it is not verified again
     std::optional<Validity> first_to_expire;  // of the client's certificates
+    // The CAs that only this connection's port trusts, or null. Set them before Accept.
+    std::shared_ptr<const std::vector<tls::Certificate>> own_authorities;
+    bool has_own_issuer = false;  // one of those has issued the client's certificate
   };
 
   Admission(const Options& options, BudgetRegistry* budgets);

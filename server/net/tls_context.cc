@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <openssl/err.h>
 
+#include "client/common/tls/go_trust.h"
 #include "client/common/tls/java_trust.h"
 #include "server/base/log.h"
 
@@ -10,18 +11,52 @@ namespace kvorum::net {
 
 namespace {
 
-int VerifyClientAsJava(X509_STORE_CTX* store, void* /*argument*/) {
+std::vector<tls::Certificate> SentChainOf(X509_STORE_CTX* store) {
   std::vector<tls::Certificate> chain = {tls::CertificateOf(X509_STORE_CTX_get0_cert(store))};
   const STACK_OF(X509)* sent = X509_STORE_CTX_get0_untrusted(store);
   for (int i = 0; i < sk_X509_num(sent); ++i) {
     chain.push_back(tls::CertificateOf(sk_X509_value(sent, i)));
   }
+  return chain;
+}
+
+std::vector<tls::Certificate> TrustedOf(X509_STORE_CTX* store) {
   std::vector<tls::Certificate> authorities;
   STACK_OF(X509)* trusted = X509_STORE_get1_all_certs(X509_STORE_CTX_get0_store(store));
   while (const tls::X509Handle authority{sk_X509_pop(trusted)}) {
     authorities.push_back(tls::CertificateOf(authority.get()));
   }
   sk_X509_free(trusted);
+  return authorities;
+}
+
+int OwnAuthoritiesIndex() {
+  static const int index = SSL_get_ex_new_index(0, nullptr, nullptr, nullptr, nullptr);
+  return index;
+}
+
+int VerifyGoClient(X509_STORE_CTX* store, void* /*argument*/) {
+  if (X509_verify_cert(store) == 1) {
+    return 1;
+  }
+  const auto* session =
+      static_cast<SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  const auto* own =
+      static_cast<std::vector<tls::Certificate>*>(SSL_get_ex_data(session, OwnAuthoritiesIndex()));
+  const auto is_trusted = [store](const std::vector<tls::Certificate>& authorities) {
+    return tls::VerifyClientAsGo(SentChainOf(store), authorities, std::chrono::system_clock::now())
+        .refusal.empty();
+  };
+  if ((own == nullptr || !is_trusted(*own)) && !is_trusted(TrustedOf(store))) {
+    return 0;
+  }
+  X509_STORE_CTX_set_error(store, X509_V_OK);
+  return 1;
+}
+
+int VerifyClientAsJava(X509_STORE_CTX* store, void* /*argument*/) {
+  const std::vector<tls::Certificate> chain = SentChainOf(store);
+  const std::vector<tls::Certificate> authorities = TrustedOf(store);
   if (tls::VerifyAsJava(chain, authorities, tls::Role::kClient, std::chrono::system_clock::now())
           .refusal.empty()) {
     return 1;
@@ -69,6 +104,8 @@ void TlsContext::Load() {
   if (identity_->follows_java) {
     SSL_CTX_set_dh_auto(context.get(), 1);
     SSL_CTX_set_cert_verify_callback(context.get(), &VerifyClientAsJava, nullptr);
+  } else if (options_.follows_go) {
+    SSL_CTX_set_cert_verify_callback(context.get(), &VerifyGoClient, nullptr);
   }
   if (options_.clients != ClientCertificates::kIgnored) {
     const bool is_required = options_.clients == ClientCertificates::kRequired;
@@ -83,11 +120,23 @@ void TlsContext::Load() {
   context_ = std::move(context);
 }
 
-SslHandle TlsContext::NewSession() {
+SslHandle TlsContext::NewSession(const std::vector<tls::Certificate>* own_authorities) {
   if (options_.folder->identity() != identity_) {
     Load();
   }
-  return SslHandle(context_ == nullptr ? nullptr : SSL_new(context_.get()));
+  SslHandle session(context_ == nullptr ? nullptr : SSL_new(context_.get()));
+  if (session == nullptr || own_authorities == nullptr) {
+    return session;
+  }
+  SSL_set_ex_data(session.get(), OwnAuthoritiesIndex(),
+                  const_cast<std::vector<tls::Certificate>*>(own_authorities));
+  // Go's and Java's clients send only a certificate whose CA the server has named.
+  for (const auto* authorities : {own_authorities, &identity_->authorities}) {
+    for (const tls::Certificate& authority : *authorities) {
+      SSL_add_client_CA(session.get(), authority.parsed.get());
+    }
+  }
+  return session;
 }
 
 std::string ExplainTlsError(const SSL& session) {

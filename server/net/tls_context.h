@@ -27,14 +27,16 @@ class TlsContext {
     // These explain a failed handshake in the terms of the listener's clients.
     std::string plaintext_error = "the peer sent plaintext, but this listener needs TLS";
     std::string no_certificate_error = "the peer sent no certificate";
+    bool follows_go = false;  // see tls::VerifyClientAsGo
   };
 
   explicit TlsContext(Options options) : options_(std::move(options)) {}
   TlsContext(const TlsContext&) = delete;
   TlsContext& operator=(const TlsContext&) = delete;
 
-  // Returns the state for a new connection, or null if the certificates are unusable.
-  SslHandle NewSession();
+  // Returns the state for a new connection, or null if the certificates are unusable. With
+  // `follows_go`, it also trusts `own_authorities`, which must outlive its handshake.
+  SslHandle NewSession(const std::vector<tls::Certificate>* own_authorities = nullptr);
 
  private:
   void Load();

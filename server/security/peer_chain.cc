@@ -6,6 +6,8 @@
 #include <chrono>
 #include <utility>
 
+#include "client/common/tls/go_trust.h"
+
 namespace kvorum {
 namespace {
 
@@ -20,8 +22,22 @@ std::vector<tls::Certificate> ParseOrEmpty(std::string_view pem) {
 }  // namespace
 
 PeerChain::PeerChain(std::shared_ptr<const CertificateFolder> folder,
-                     std::vector<tls::Certificate> chain, tls::Role role)
-    : folder_(std::move(folder)), role_(role), chain_(std::move(chain)) {}
+                     std::vector<tls::Certificate> chain, tls::Role role, Rules rules)
+    : folder_(std::move(folder)), role_(role), rules_(std::move(rules)), chain_(std::move(chain)) {}
+
+tls::Verification PeerChain::Verify(const tls::Identity& own, tls::Time now) const {
+  if (!rules_.follows_go) {
+    return tls::VerifyPeer(own, chain_, role_, now);
+  }
+  if (rules_.authorities != nullptr) {
+    return tls::VerifyClientAsGo(chain_, *rules_.authorities, now);
+  }
+  tls::Verification result = tls::VerifyClientAsGo(chain_, own.authorities, now);
+  if (result.refusal.empty()) {
+    result.refusal = tls::FindRevoked(result.path, own.revocations);
+  }
+  return result;
+}
 
 std::string PeerChain::FindFault(tls::Time now) {
   const std::shared_ptr<const tls::Identity> own = folder_->identity();
@@ -32,7 +48,7 @@ std::string PeerChain::FindFault(tls::Time now) {
   if (now < verified_until_ && verified_with_.lock() == own) {
     return fault_;
   }
-  tls::Verification result = tls::VerifyPeer(*own, chain_, role_, now);
+  tls::Verification result = Verify(*own, now);
   verified_with_ = own;
   if (result.refusal.empty()) {
     fault_.clear();

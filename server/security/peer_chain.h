@@ -21,9 +21,16 @@ namespace kvorum {
 // Thread-safe.
 class PeerChain {
  public:
+  // Changes how a client is verified.
+  struct Rules {
+    bool follows_go;  // see tls::VerifyClientAsGo
+    // If not null, these replace the folder's CAs and revocation lists. They need `follows_go`.
+    std::shared_ptr<const std::vector<tls::Certificate>> authorities;
+  };
+
   // `chain` has the leaf first. If it is empty, FindFault always reports a fault.
   PeerChain(std::shared_ptr<const CertificateFolder> folder, std::vector<tls::Certificate> chain,
-            tls::Role role);
+            tls::Role role, Rules rules = {});
 
   // Returns why the peer is untrusted, expired or revoked at `now`, naming its subject, or an empty
   // string. It is cheap enough to call for every request.
@@ -35,8 +42,11 @@ class PeerChain {
   void SetIssuers(const std::vector<tls::Certificate>& issuers) EXCLUDES_LOCK(mutex_);
 
  private:
+  tls::Verification Verify(const tls::Identity& own, tls::Time now) const REQUIRES_LOCK(mutex_);
+
   const std::shared_ptr<const CertificateFolder> folder_;
   const tls::Role role_;
+  const Rules rules_;
 
   mutable Mutex mutex_;
   std::vector<tls::Certificate> chain_ GUARDED_BY(mutex_);

@@ -46,7 +46,8 @@ net::Admission::Options AdmissionOptionsOf(const Server::Options& options) {
                   .clients = ClientCertificates::kOptional,
                   .protocols = {"h2", "http/1.1"},
                   .plaintext_error = "the client sent plaintext, but this listener needs TLS; "
-                                     "give the client an https:// URL"}};
+                                     "give the client an https:// URL",
+                  .follows_go = true}};
 }
 
 // The kernel assigns the lowest free descriptor, so all descriptors below a new `fd` are in use.
