@@ -5229,12 +5229,17 @@ func (x *BalanceRecord) GetOutcome() *BalanceOutcome {
 	return nil
 }
 
-// Gives a principal access to one tenant on the etcd listener.
+// A user of one tenant. Binding User:ANONYMOUS admits the callers without credentials.
 type TenantBinding struct {
-	state         protoimpl.MessageState  `protogen:"open.v1"`
-	Principal     string                  `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"` // such as "User:patroni"
-	ReadOnly      bool                    `protobuf:"varint,2,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
-	Password      *TenantBinding_Password `protobuf:"bytes,3,opt,name=password,proto3" json:"password,omitempty"` // absent if only a certificate identifies the principal
+	state     protoimpl.MessageState  `protogen:"open.v1"`
+	Principal string                  `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`                // such as "User:patroni"
+	ReadOnly  bool                    `protobuf:"varint,2,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"` // chooses the built-in role, which covers all keys
+	Password  *TenantBinding_Password `protobuf:"bytes,3,opt,name=password,proto3" json:"password,omitempty"`                  // absent if only a certificate identifies the principal
+	// The following need level 12.
+	OnlyRoles bool     `protobuf:"varint,4,opt,name=only_roles,json=onlyRoles,proto3" json:"only_roles,omitempty"` // the user has no built-in role
+	Roles     []string `protobuf:"bytes,5,rep,name=roles,proto3" json:"roles,omitempty"`                           // sorted; "root" need not be among the tenant's roles
+	// The name is valid only on the tenant's own port, and no certificate of the cluster's CA has it.
+	IsLocal       bool `protobuf:"varint,6,opt,name=is_local,json=isLocal,proto3" json:"is_local,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5290,6 +5295,80 @@ func (x *TenantBinding) GetPassword() *TenantBinding_Password {
 	return nil
 }
 
+func (x *TenantBinding) GetOnlyRoles() bool {
+	if x != nil {
+		return x.OnlyRoles
+	}
+	return false
+}
+
+func (x *TenantBinding) GetRoles() []string {
+	if x != nil {
+		return x.Roles
+	}
+	return nil
+}
+
+func (x *TenantBinding) GetIsLocal() bool {
+	if x != nil {
+		return x.IsLocal
+	}
+	return false
+}
+
+// A role of etcd's Auth service.
+type TenantRole struct {
+	state         protoimpl.MessageState   `protogen:"open.v1"`
+	Name          string                   `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Permissions   []*TenantRole_Permission `protobuf:"bytes,2,rep,name=permissions,proto3" json:"permissions,omitempty"` // sorted by key
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantRole) Reset() {
+	*x = TenantRole{}
+	mi := &file_kvorum_v1_record_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantRole) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantRole) ProtoMessage() {}
+
+func (x *TenantRole) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_record_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantRole.ProtoReflect.Descriptor instead.
+func (*TenantRole) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *TenantRole) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *TenantRole) GetPermissions() []*TenantRole_Permission {
+	if x != nil {
+		return x.Permissions
+	}
+	return nil
+}
+
 // Creates or changes a tenant, which is a private etcd. All tenant records need level 11.
 type TenantRecord struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -5309,13 +5388,19 @@ type TenantRecord struct {
 	Compacted       int64                  `protobuf:"varint,14,opt,name=compacted,proto3" json:"compacted,omitempty"` // reads and watches below it are refused; -1 before the first compaction
 	Trimmed         int64                  `protobuf:"varint,15,opt,name=trimmed,proto3" json:"trimmed,omitempty"`     // the changes below it are dropped; at most `compacted`
 	Change          string                 `protobuf:"bytes,16,opt,name=change,proto3" json:"change,omitempty"`        // describes this record for the audit trail; not part of the state
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The following need level 12.
+	Port                int32         `protobuf:"varint,17,opt,name=port,proto3" json:"port,omitempty"`                                                          // its own port, or -1 for the main port, or 0 to share that
+	ClientCa            string        `protobuf:"bytes,18,opt,name=client_ca,json=clientCa,proto3" json:"client_ca,omitempty"`                                   // in PEM; its certificates name this tenant's users
+	RequiresCertificate bool          `protobuf:"varint,19,opt,name=requires_certificate,json=requiresCertificate,proto3" json:"requires_certificate,omitempty"` // its port refuses connections without one
+	Roles               []*TenantRole `protobuf:"bytes,20,rep,name=roles,proto3" json:"roles,omitempty"`                                                         // sorted by name
+	AuthChanges         int64         `protobuf:"varint,21,opt,name=auth_changes,json=authChanges,proto3" json:"auth_changes,omitempty"`                         // counts the changes through etcd's Auth service
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *TenantRecord) Reset() {
 	*x = TenantRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[52]
+	mi := &file_kvorum_v1_record_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5327,7 +5412,7 @@ func (x *TenantRecord) String() string {
 func (*TenantRecord) ProtoMessage() {}
 
 func (x *TenantRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[52]
+	mi := &file_kvorum_v1_record_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5340,7 +5425,7 @@ func (x *TenantRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantRecord.ProtoReflect.Descriptor instead.
 func (*TenantRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{52}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *TenantRecord) GetId() uint64 {
@@ -5455,6 +5540,41 @@ func (x *TenantRecord) GetChange() string {
 	return ""
 }
 
+func (x *TenantRecord) GetPort() int32 {
+	if x != nil {
+		return x.Port
+	}
+	return 0
+}
+
+func (x *TenantRecord) GetClientCa() string {
+	if x != nil {
+		return x.ClientCa
+	}
+	return ""
+}
+
+func (x *TenantRecord) GetRequiresCertificate() bool {
+	if x != nil {
+		return x.RequiresCertificate
+	}
+	return false
+}
+
+func (x *TenantRecord) GetRoles() []*TenantRole {
+	if x != nil {
+		return x.Roles
+	}
+	return nil
+}
+
+func (x *TenantRecord) GetAuthChanges() int64 {
+	if x != nil {
+		return x.AuthChanges
+	}
+	return 0
+}
+
 // Removes a tenant that has no content.
 type RemoveTenantRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5466,7 +5586,7 @@ type RemoveTenantRecord struct {
 
 func (x *RemoveTenantRecord) Reset() {
 	*x = RemoveTenantRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[53]
+	mi := &file_kvorum_v1_record_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5478,7 +5598,7 @@ func (x *RemoveTenantRecord) String() string {
 func (*RemoveTenantRecord) ProtoMessage() {}
 
 func (x *RemoveTenantRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[53]
+	mi := &file_kvorum_v1_record_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5491,7 +5611,7 @@ func (x *RemoveTenantRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveTenantRecord.ProtoReflect.Descriptor instead.
 func (*RemoveTenantRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{53}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *RemoveTenantRecord) GetTenantId() uint64 {
@@ -5525,7 +5645,7 @@ type TenantRevisionRecord struct {
 
 func (x *TenantRevisionRecord) Reset() {
 	*x = TenantRevisionRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[54]
+	mi := &file_kvorum_v1_record_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5537,7 +5657,7 @@ func (x *TenantRevisionRecord) String() string {
 func (*TenantRevisionRecord) ProtoMessage() {}
 
 func (x *TenantRevisionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[54]
+	mi := &file_kvorum_v1_record_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5550,7 +5670,7 @@ func (x *TenantRevisionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantRevisionRecord.ProtoReflect.Descriptor instead.
 func (*TenantRevisionRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{54}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *TenantRevisionRecord) GetTenantId() uint64 {
@@ -5607,7 +5727,7 @@ type TenantLeaseRecord struct {
 
 func (x *TenantLeaseRecord) Reset() {
 	*x = TenantLeaseRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[55]
+	mi := &file_kvorum_v1_record_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5619,7 +5739,7 @@ func (x *TenantLeaseRecord) String() string {
 func (*TenantLeaseRecord) ProtoMessage() {}
 
 func (x *TenantLeaseRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[55]
+	mi := &file_kvorum_v1_record_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5632,7 +5752,7 @@ func (x *TenantLeaseRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantLeaseRecord.ProtoReflect.Descriptor instead.
 func (*TenantLeaseRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{55}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *TenantLeaseRecord) GetTenantId() uint64 {
@@ -5671,7 +5791,7 @@ type TenantCompactionRecord struct {
 
 func (x *TenantCompactionRecord) Reset() {
 	*x = TenantCompactionRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[56]
+	mi := &file_kvorum_v1_record_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5683,7 +5803,7 @@ func (x *TenantCompactionRecord) String() string {
 func (*TenantCompactionRecord) ProtoMessage() {}
 
 func (x *TenantCompactionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[56]
+	mi := &file_kvorum_v1_record_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5696,7 +5816,7 @@ func (x *TenantCompactionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantCompactionRecord.ProtoReflect.Descriptor instead.
 func (*TenantCompactionRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{56}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *TenantCompactionRecord) GetTenantId() uint64 {
@@ -5745,7 +5865,7 @@ type TenantKey struct {
 
 func (x *TenantKey) Reset() {
 	*x = TenantKey{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[57]
+	mi := &file_kvorum_v1_record_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5757,7 +5877,7 @@ func (x *TenantKey) String() string {
 func (*TenantKey) ProtoMessage() {}
 
 func (x *TenantKey) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[57]
+	mi := &file_kvorum_v1_record_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5770,7 +5890,7 @@ func (x *TenantKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantKey.ProtoReflect.Descriptor instead.
 func (*TenantKey) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{57}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *TenantKey) GetKey() []byte {
@@ -5842,7 +5962,7 @@ type TenantContentRecord struct {
 
 func (x *TenantContentRecord) Reset() {
 	*x = TenantContentRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[58]
+	mi := &file_kvorum_v1_record_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5854,7 +5974,7 @@ func (x *TenantContentRecord) String() string {
 func (*TenantContentRecord) ProtoMessage() {}
 
 func (x *TenantContentRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[58]
+	mi := &file_kvorum_v1_record_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5867,7 +5987,7 @@ func (x *TenantContentRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantContentRecord.ProtoReflect.Descriptor instead.
 func (*TenantContentRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{58}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *TenantContentRecord) GetTenantId() uint64 {
@@ -5909,7 +6029,7 @@ type TenantPurgeRecord struct {
 
 func (x *TenantPurgeRecord) Reset() {
 	*x = TenantPurgeRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[59]
+	mi := &file_kvorum_v1_record_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5921,7 +6041,7 @@ func (x *TenantPurgeRecord) String() string {
 func (*TenantPurgeRecord) ProtoMessage() {}
 
 func (x *TenantPurgeRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[59]
+	mi := &file_kvorum_v1_record_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5934,7 +6054,7 @@ func (x *TenantPurgeRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantPurgeRecord.ProtoReflect.Descriptor instead.
 func (*TenantPurgeRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{59}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *TenantPurgeRecord) GetTenantId() uint64 {
@@ -5953,16 +6073,19 @@ func (x *TenantPurgeRecord) GetCount() int32 {
 
 // The URL at which a controller serves etcd's API. These records end with the last tenant.
 type EtcdMemberRecord struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	NodeId        int32                  `protobuf:"varint,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	Url           string                 `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"` // empty if it no longer has the listener
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	NodeId int32                  `protobuf:"varint,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	Url    string                 `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"` // empty if it no longer has the listener
+	// The member adds this to the number of each tenant's own port. It is present only while a tenant
+	// has such a port, which needs level 12, and cannot change during that time.
+	PortOffset    *int32 `protobuf:"varint,3,opt,name=port_offset,json=portOffset,proto3,oneof" json:"port_offset,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *EtcdMemberRecord) Reset() {
 	*x = EtcdMemberRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[60]
+	mi := &file_kvorum_v1_record_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5974,7 +6097,7 @@ func (x *EtcdMemberRecord) String() string {
 func (*EtcdMemberRecord) ProtoMessage() {}
 
 func (x *EtcdMemberRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[60]
+	mi := &file_kvorum_v1_record_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5987,7 +6110,7 @@ func (x *EtcdMemberRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EtcdMemberRecord.ProtoReflect.Descriptor instead.
 func (*EtcdMemberRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{60}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *EtcdMemberRecord) GetNodeId() int32 {
@@ -6002,6 +6125,13 @@ func (x *EtcdMemberRecord) GetUrl() string {
 		return x.Url
 	}
 	return ""
+}
+
+func (x *EtcdMemberRecord) GetPortOffset() int32 {
+	if x != nil && x.PortOffset != nil {
+		return *x.PortOffset
+	}
+	return 0
 }
 
 // The result of a forwarded write, from which the receiving member builds the response.
@@ -6021,7 +6151,7 @@ type TenantOutcome struct {
 
 func (x *TenantOutcome) Reset() {
 	*x = TenantOutcome{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[61]
+	mi := &file_kvorum_v1_record_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6033,7 +6163,7 @@ func (x *TenantOutcome) String() string {
 func (*TenantOutcome) ProtoMessage() {}
 
 func (x *TenantOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[61]
+	mi := &file_kvorum_v1_record_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6046,7 +6176,7 @@ func (x *TenantOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantOutcome.ProtoReflect.Descriptor instead.
 func (*TenantOutcome) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{61}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *TenantOutcome) GetProcess() uint64 {
@@ -6097,7 +6227,7 @@ type ExpireRequestsRecord_Eviction struct {
 
 func (x *ExpireRequestsRecord_Eviction) Reset() {
 	*x = ExpireRequestsRecord_Eviction{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[63]
+	mi := &file_kvorum_v1_record_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6109,7 +6239,7 @@ func (x *ExpireRequestsRecord_Eviction) String() string {
 func (*ExpireRequestsRecord_Eviction) ProtoMessage() {}
 
 func (x *ExpireRequestsRecord_Eviction) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[63]
+	mi := &file_kvorum_v1_record_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6158,7 +6288,7 @@ type ClaimsRecord_Grants struct {
 
 func (x *ClaimsRecord_Grants) Reset() {
 	*x = ClaimsRecord_Grants{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[64]
+	mi := &file_kvorum_v1_record_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6170,7 +6300,7 @@ func (x *ClaimsRecord_Grants) String() string {
 func (*ClaimsRecord_Grants) ProtoMessage() {}
 
 func (x *ClaimsRecord_Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[64]
+	mi := &file_kvorum_v1_record_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6227,7 +6357,7 @@ type KafkaHistoryRecord_Refusal struct {
 
 func (x *KafkaHistoryRecord_Refusal) Reset() {
 	*x = KafkaHistoryRecord_Refusal{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[65]
+	mi := &file_kvorum_v1_record_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6239,7 +6369,7 @@ func (x *KafkaHistoryRecord_Refusal) String() string {
 func (*KafkaHistoryRecord_Refusal) ProtoMessage() {}
 
 func (x *KafkaHistoryRecord_Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[65]
+	mi := &file_kvorum_v1_record_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6296,7 +6426,7 @@ type TopicPolicyRecord_ConfigRule struct {
 
 func (x *TopicPolicyRecord_ConfigRule) Reset() {
 	*x = TopicPolicyRecord_ConfigRule{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[66]
+	mi := &file_kvorum_v1_record_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6308,7 +6438,7 @@ func (x *TopicPolicyRecord_ConfigRule) String() string {
 func (*TopicPolicyRecord_ConfigRule) ProtoMessage() {}
 
 func (x *TopicPolicyRecord_ConfigRule) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[66]
+	mi := &file_kvorum_v1_record_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6362,7 +6492,7 @@ type StalledBrokersRecord_StalledBroker struct {
 
 func (x *StalledBrokersRecord_StalledBroker) Reset() {
 	*x = StalledBrokersRecord_StalledBroker{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[67]
+	mi := &file_kvorum_v1_record_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6374,7 +6504,7 @@ func (x *StalledBrokersRecord_StalledBroker) String() string {
 func (*StalledBrokersRecord_StalledBroker) ProtoMessage() {}
 
 func (x *StalledBrokersRecord_StalledBroker) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[67]
+	mi := &file_kvorum_v1_record_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6413,7 +6543,7 @@ type BalanceSettings_Topics struct {
 
 func (x *BalanceSettings_Topics) Reset() {
 	*x = BalanceSettings_Topics{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[68]
+	mi := &file_kvorum_v1_record_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6425,7 +6555,7 @@ func (x *BalanceSettings_Topics) String() string {
 func (*BalanceSettings_Topics) ProtoMessage() {}
 
 func (x *BalanceSettings_Topics) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[68]
+	mi := &file_kvorum_v1_record_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6458,7 +6588,7 @@ type BalanceRecord_Removal struct {
 
 func (x *BalanceRecord_Removal) Reset() {
 	*x = BalanceRecord_Removal{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[69]
+	mi := &file_kvorum_v1_record_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6470,7 +6600,7 @@ func (x *BalanceRecord_Removal) String() string {
 func (*BalanceRecord_Removal) ProtoMessage() {}
 
 func (x *BalanceRecord_Removal) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[69]
+	mi := &file_kvorum_v1_record_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6511,7 +6641,7 @@ type BalanceRecord_Factor struct {
 
 func (x *BalanceRecord_Factor) Reset() {
 	*x = BalanceRecord_Factor{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[70]
+	mi := &file_kvorum_v1_record_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6523,7 +6653,7 @@ func (x *BalanceRecord_Factor) String() string {
 func (*BalanceRecord_Factor) ProtoMessage() {}
 
 func (x *BalanceRecord_Factor) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[70]
+	mi := &file_kvorum_v1_record_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6584,7 +6714,7 @@ type BalanceRecord_Move struct {
 
 func (x *BalanceRecord_Move) Reset() {
 	*x = BalanceRecord_Move{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[71]
+	mi := &file_kvorum_v1_record_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6596,7 +6726,7 @@ func (x *BalanceRecord_Move) String() string {
 func (*BalanceRecord_Move) ProtoMessage() {}
 
 func (x *BalanceRecord_Move) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[71]
+	mi := &file_kvorum_v1_record_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6698,17 +6828,21 @@ func (x *BalanceRecord_Move) GetStarted() bool {
 
 // The keys of SCRAM-SHA-256 (RFC 7677), which the client derives from the password.
 type TenantBinding_Password struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Salt          []byte                 `protobuf:"bytes,1,opt,name=salt,proto3" json:"salt,omitempty"`                            // 8 to 255 bytes
-	Iterations    int32                  `protobuf:"varint,2,opt,name=iterations,proto3" json:"iterations,omitempty"`               // 4,096 to 16,384
-	StoredKey     []byte                 `protobuf:"bytes,3,opt,name=stored_key,json=storedKey,proto3" json:"stored_key,omitempty"` // 32 bytes
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Salt       []byte                 `protobuf:"bytes,1,opt,name=salt,proto3" json:"salt,omitempty"`                            // 8 to 255 bytes
+	Iterations int32                  `protobuf:"varint,2,opt,name=iterations,proto3" json:"iterations,omitempty"`               // 4,096 to 16,384
+	StoredKey  []byte                 `protobuf:"bytes,3,opt,name=stored_key,json=storedKey,proto3" json:"stored_key,omitempty"` // 32 bytes
+	Bcrypt     []byte                 `protobuf:"bytes,4,opt,name=bcrypt,proto3" json:"bcrypt,omitempty"`                        // a hash from etcd, in place of the fields above; level 12
+	// If not 0, the streams that were opened under the password with this version continue. It is
+	// set by etcd's Auth service, and needs level 12.
+	FirstVersion  uint64 `protobuf:"fixed64,5,opt,name=first_version,json=firstVersion,proto3" json:"first_version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TenantBinding_Password) Reset() {
 	*x = TenantBinding_Password{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[72]
+	mi := &file_kvorum_v1_record_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6720,7 +6854,7 @@ func (x *TenantBinding_Password) String() string {
 func (*TenantBinding_Password) ProtoMessage() {}
 
 func (x *TenantBinding_Password) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[72]
+	mi := &file_kvorum_v1_record_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6757,6 +6891,88 @@ func (x *TenantBinding_Password) GetStoredKey() []byte {
 	return nil
 }
 
+func (x *TenantBinding_Password) GetBcrypt() []byte {
+	if x != nil {
+		return x.Bcrypt
+	}
+	return nil
+}
+
+func (x *TenantBinding_Password) GetFirstVersion() uint64 {
+	if x != nil {
+		return x.FirstVersion
+	}
+	return 0
+}
+
+type TenantRole_Permission struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	RangeEnd      []byte                 `protobuf:"bytes,2,opt,name=range_end,json=rangeEnd,proto3" json:"range_end,omitempty"` // as in etcd: empty for one key, and "\0" for no bound
+	Reads         bool                   `protobuf:"varint,3,opt,name=reads,proto3" json:"reads,omitempty"`
+	Writes        bool                   `protobuf:"varint,4,opt,name=writes,proto3" json:"writes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantRole_Permission) Reset() {
+	*x = TenantRole_Permission{}
+	mi := &file_kvorum_v1_record_proto_msgTypes[74]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantRole_Permission) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantRole_Permission) ProtoMessage() {}
+
+func (x *TenantRole_Permission) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_record_proto_msgTypes[74]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantRole_Permission.ProtoReflect.Descriptor instead.
+func (*TenantRole_Permission) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{52, 0}
+}
+
+func (x *TenantRole_Permission) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *TenantRole_Permission) GetRangeEnd() []byte {
+	if x != nil {
+		return x.RangeEnd
+	}
+	return nil
+}
+
+func (x *TenantRole_Permission) GetReads() bool {
+	if x != nil {
+		return x.Reads
+	}
+	return false
+}
+
+func (x *TenantRole_Permission) GetWrites() bool {
+	if x != nil {
+		return x.Writes
+	}
+	return false
+}
+
 type TenantRevisionRecord_Operation struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Key        []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -6771,7 +6987,7 @@ type TenantRevisionRecord_Operation struct {
 
 func (x *TenantRevisionRecord_Operation) Reset() {
 	*x = TenantRevisionRecord_Operation{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[73]
+	mi := &file_kvorum_v1_record_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6783,7 +6999,7 @@ func (x *TenantRevisionRecord_Operation) String() string {
 func (*TenantRevisionRecord_Operation) ProtoMessage() {}
 
 func (x *TenantRevisionRecord_Operation) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[73]
+	mi := &file_kvorum_v1_record_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6796,7 +7012,7 @@ func (x *TenantRevisionRecord_Operation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantRevisionRecord_Operation.ProtoReflect.Descriptor instead.
 func (*TenantRevisionRecord_Operation) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{54, 0}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{55, 0}
 }
 
 func (x *TenantRevisionRecord_Operation) GetKey() []byte {
@@ -6847,7 +7063,7 @@ type TenantContentRecord_Change struct {
 
 func (x *TenantContentRecord_Change) Reset() {
 	*x = TenantContentRecord_Change{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[74]
+	mi := &file_kvorum_v1_record_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6859,7 +7075,7 @@ func (x *TenantContentRecord_Change) String() string {
 func (*TenantContentRecord_Change) ProtoMessage() {}
 
 func (x *TenantContentRecord_Change) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[74]
+	mi := &file_kvorum_v1_record_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6872,7 +7088,7 @@ func (x *TenantContentRecord_Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantContentRecord_Change.ProtoReflect.Descriptor instead.
 func (*TenantContentRecord_Change) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{58, 0}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{59, 0}
 }
 
 func (x *TenantContentRecord_Change) GetRevision() int64 {
@@ -7355,18 +7571,34 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\x05heals\x18\n" +
 	" \x01(\bR\x05heals\x12%\n" +
 	"\x0erequested_rate\x18\v \x01(\x03R\rrequestedRate\x12\x18\n" +
-	"\astarted\x18\f \x01(\bR\astarted\"\xe8\x01\n" +
+	"\astarted\x18\f \x01(\bR\astarted\"\xf6\x02\n" +
 	"\rTenantBinding\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x1b\n" +
 	"\tread_only\x18\x02 \x01(\bR\breadOnly\x12=\n" +
-	"\bpassword\x18\x03 \x01(\v2!.kvorum.v1.TenantBinding.PasswordR\bpassword\x1a]\n" +
+	"\bpassword\x18\x03 \x01(\v2!.kvorum.v1.TenantBinding.PasswordR\bpassword\x12\x1d\n" +
+	"\n" +
+	"only_roles\x18\x04 \x01(\bR\tonlyRoles\x12\x14\n" +
+	"\x05roles\x18\x05 \x03(\tR\x05roles\x12\x19\n" +
+	"\bis_local\x18\x06 \x01(\bR\aisLocal\x1a\x9a\x01\n" +
 	"\bPassword\x12\x12\n" +
 	"\x04salt\x18\x01 \x01(\fR\x04salt\x12\x1e\n" +
 	"\n" +
 	"iterations\x18\x02 \x01(\x05R\n" +
 	"iterations\x12\x1d\n" +
 	"\n" +
-	"stored_key\x18\x03 \x01(\fR\tstoredKey\"\x8d\x04\n" +
+	"stored_key\x18\x03 \x01(\fR\tstoredKey\x12\x16\n" +
+	"\x06bcrypt\x18\x04 \x01(\fR\x06bcrypt\x12#\n" +
+	"\rfirst_version\x18\x05 \x01(\x06R\ffirstVersion\"\xcf\x01\n" +
+	"\n" +
+	"TenantRole\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12B\n" +
+	"\vpermissions\x18\x02 \x03(\v2 .kvorum.v1.TenantRole.PermissionR\vpermissions\x1ai\n" +
+	"\n" +
+	"Permission\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1b\n" +
+	"\trange_end\x18\x02 \x01(\fR\brangeEnd\x12\x14\n" +
+	"\x05reads\x18\x03 \x01(\bR\x05reads\x12\x16\n" +
+	"\x06writes\x18\x04 \x01(\bR\x06writes\"\xc1\x05\n" +
 	"\fTenantRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
@@ -7387,7 +7619,12 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\brevision\x18\r \x01(\x03R\brevision\x12\x1c\n" +
 	"\tcompacted\x18\x0e \x01(\x03R\tcompacted\x12\x18\n" +
 	"\atrimmed\x18\x0f \x01(\x03R\atrimmed\x12\x16\n" +
-	"\x06change\x18\x10 \x01(\tR\x06change\"E\n" +
+	"\x06change\x18\x10 \x01(\tR\x06change\x12\x12\n" +
+	"\x04port\x18\x11 \x01(\x05R\x04port\x12\x1b\n" +
+	"\tclient_ca\x18\x12 \x01(\tR\bclientCa\x121\n" +
+	"\x14requires_certificate\x18\x13 \x01(\bR\x13requiresCertificate\x12+\n" +
+	"\x05roles\x18\x14 \x03(\v2\x15.kvorum.v1.TenantRoleR\x05roles\x12!\n" +
+	"\fauth_changes\x18\x15 \x01(\x03R\vauthChanges\"E\n" +
 	"\x12RemoveTenantRecord\x12\x1b\n" +
 	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"\x86\x03\n" +
@@ -7441,10 +7678,13 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"isDeletion\"F\n" +
 	"\x11TenantPurgeRecord\x12\x1b\n" +
 	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\x05R\x05count\"=\n" +
+	"\x05count\x18\x02 \x01(\x05R\x05count\"s\n" +
 	"\x10EtcdMemberRecord\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x05R\x06nodeId\x12\x10\n" +
-	"\x03url\x18\x02 \x01(\tR\x03url\"\x87\x01\n" +
+	"\x03url\x18\x02 \x01(\tR\x03url\x12$\n" +
+	"\vport_offset\x18\x03 \x01(\x05H\x00R\n" +
+	"portOffset\x88\x01\x01B\x0e\n" +
+	"\f_port_offset\"\x87\x01\n" +
 	"\rTenantOutcome\x12\x18\n" +
 	"\aprocess\x18\x01 \x01(\x06R\aprocess\x12\x14\n" +
 	"\x05batch\x18\x02 \x01(\x03R\x05batch\x12\x14\n" +
@@ -7529,7 +7769,7 @@ func file_kvorum_v1_record_proto_rawDescGZIP() []byte {
 }
 
 var file_kvorum_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
-var file_kvorum_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 75)
+var file_kvorum_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 77)
 var file_kvorum_v1_record_proto_goTypes = []any{
 	(LeaderRecoveryState)(0),                   // 0: kvorum.v1.LeaderRecoveryState
 	(ConfigResourceType)(0),                    // 1: kvorum.v1.ConfigResourceType
@@ -7595,139 +7835,143 @@ var file_kvorum_v1_record_proto_goTypes = []any{
 	(*BalanceOutcome)(nil),                     // 61: kvorum.v1.BalanceOutcome
 	(*BalanceRecord)(nil),                      // 62: kvorum.v1.BalanceRecord
 	(*TenantBinding)(nil),                      // 63: kvorum.v1.TenantBinding
-	(*TenantRecord)(nil),                       // 64: kvorum.v1.TenantRecord
-	(*RemoveTenantRecord)(nil),                 // 65: kvorum.v1.RemoveTenantRecord
-	(*TenantRevisionRecord)(nil),               // 66: kvorum.v1.TenantRevisionRecord
-	(*TenantLeaseRecord)(nil),                  // 67: kvorum.v1.TenantLeaseRecord
-	(*TenantCompactionRecord)(nil),             // 68: kvorum.v1.TenantCompactionRecord
-	(*TenantKey)(nil),                          // 69: kvorum.v1.TenantKey
-	(*TenantContentRecord)(nil),                // 70: kvorum.v1.TenantContentRecord
-	(*TenantPurgeRecord)(nil),                  // 71: kvorum.v1.TenantPurgeRecord
-	(*EtcdMemberRecord)(nil),                   // 72: kvorum.v1.EtcdMemberRecord
-	(*TenantOutcome)(nil),                      // 73: kvorum.v1.TenantOutcome
-	nil,                                        // 74: kvorum.v1.StoredError.FactsEntry
-	(*ExpireRequestsRecord_Eviction)(nil),      // 75: kvorum.v1.ExpireRequestsRecord.Eviction
-	(*ClaimsRecord_Grants)(nil),                // 76: kvorum.v1.ClaimsRecord.Grants
-	(*KafkaHistoryRecord_Refusal)(nil),         // 77: kvorum.v1.KafkaHistoryRecord.Refusal
-	(*TopicPolicyRecord_ConfigRule)(nil),       // 78: kvorum.v1.TopicPolicyRecord.ConfigRule
-	(*StalledBrokersRecord_StalledBroker)(nil), // 79: kvorum.v1.StalledBrokersRecord.StalledBroker
-	(*BalanceSettings_Topics)(nil),             // 80: kvorum.v1.BalanceSettings.Topics
-	(*BalanceRecord_Removal)(nil),              // 81: kvorum.v1.BalanceRecord.Removal
-	(*BalanceRecord_Factor)(nil),               // 82: kvorum.v1.BalanceRecord.Factor
-	(*BalanceRecord_Move)(nil),                 // 83: kvorum.v1.BalanceRecord.Move
-	(*TenantBinding_Password)(nil),             // 84: kvorum.v1.TenantBinding.Password
-	(*TenantRevisionRecord_Operation)(nil),     // 85: kvorum.v1.TenantRevisionRecord.Operation
-	(*TenantContentRecord_Change)(nil),         // 86: kvorum.v1.TenantContentRecord.Change
-	(*Endpoint)(nil),                           // 87: kvorum.v1.Endpoint
-	(*SupportedFeature)(nil),                   // 88: kvorum.v1.SupportedFeature
-	(*EntryOwner)(nil),                         // 89: kvorum.v1.EntryOwner
-	(*EpochSpan)(nil),                          // 90: kvorum.v1.EpochSpan
+	(*TenantRole)(nil),                         // 64: kvorum.v1.TenantRole
+	(*TenantRecord)(nil),                       // 65: kvorum.v1.TenantRecord
+	(*RemoveTenantRecord)(nil),                 // 66: kvorum.v1.RemoveTenantRecord
+	(*TenantRevisionRecord)(nil),               // 67: kvorum.v1.TenantRevisionRecord
+	(*TenantLeaseRecord)(nil),                  // 68: kvorum.v1.TenantLeaseRecord
+	(*TenantCompactionRecord)(nil),             // 69: kvorum.v1.TenantCompactionRecord
+	(*TenantKey)(nil),                          // 70: kvorum.v1.TenantKey
+	(*TenantContentRecord)(nil),                // 71: kvorum.v1.TenantContentRecord
+	(*TenantPurgeRecord)(nil),                  // 72: kvorum.v1.TenantPurgeRecord
+	(*EtcdMemberRecord)(nil),                   // 73: kvorum.v1.EtcdMemberRecord
+	(*TenantOutcome)(nil),                      // 74: kvorum.v1.TenantOutcome
+	nil,                                        // 75: kvorum.v1.StoredError.FactsEntry
+	(*ExpireRequestsRecord_Eviction)(nil),      // 76: kvorum.v1.ExpireRequestsRecord.Eviction
+	(*ClaimsRecord_Grants)(nil),                // 77: kvorum.v1.ClaimsRecord.Grants
+	(*KafkaHistoryRecord_Refusal)(nil),         // 78: kvorum.v1.KafkaHistoryRecord.Refusal
+	(*TopicPolicyRecord_ConfigRule)(nil),       // 79: kvorum.v1.TopicPolicyRecord.ConfigRule
+	(*StalledBrokersRecord_StalledBroker)(nil), // 80: kvorum.v1.StalledBrokersRecord.StalledBroker
+	(*BalanceSettings_Topics)(nil),             // 81: kvorum.v1.BalanceSettings.Topics
+	(*BalanceRecord_Removal)(nil),              // 82: kvorum.v1.BalanceRecord.Removal
+	(*BalanceRecord_Factor)(nil),               // 83: kvorum.v1.BalanceRecord.Factor
+	(*BalanceRecord_Move)(nil),                 // 84: kvorum.v1.BalanceRecord.Move
+	(*TenantBinding_Password)(nil),             // 85: kvorum.v1.TenantBinding.Password
+	(*TenantRole_Permission)(nil),              // 86: kvorum.v1.TenantRole.Permission
+	(*TenantRevisionRecord_Operation)(nil),     // 87: kvorum.v1.TenantRevisionRecord.Operation
+	(*TenantContentRecord_Change)(nil),         // 88: kvorum.v1.TenantContentRecord.Change
+	(*Endpoint)(nil),                           // 89: kvorum.v1.Endpoint
+	(*SupportedFeature)(nil),                   // 90: kvorum.v1.SupportedFeature
+	(*EntryOwner)(nil),                         // 91: kvorum.v1.EntryOwner
+	(*EpochSpan)(nil),                          // 92: kvorum.v1.EpochSpan
 }
 var file_kvorum_v1_record_proto_depIdxs = []int32{
-	14, // 0: kvorum.v1.MetadataRecord.no_op:type_name -> kvorum.v1.NoOpRecord
-	16, // 1: kvorum.v1.MetadataRecord.register_broker:type_name -> kvorum.v1.RegisterBrokerRecord
-	17, // 2: kvorum.v1.MetadataRecord.unregister_broker:type_name -> kvorum.v1.UnregisterBrokerRecord
-	18, // 3: kvorum.v1.MetadataRecord.broker_registration_change:type_name -> kvorum.v1.BrokerRegistrationChangeRecord
-	19, // 4: kvorum.v1.MetadataRecord.topic:type_name -> kvorum.v1.TopicRecord
-	20, // 5: kvorum.v1.MetadataRecord.remove_topic:type_name -> kvorum.v1.RemoveTopicRecord
-	21, // 6: kvorum.v1.MetadataRecord.partition:type_name -> kvorum.v1.PartitionRecord
-	22, // 7: kvorum.v1.MetadataRecord.partition_change:type_name -> kvorum.v1.PartitionChangeRecord
-	23, // 8: kvorum.v1.MetadataRecord.entry:type_name -> kvorum.v1.EntryRecord
-	24, // 9: kvorum.v1.MetadataRecord.remove_entry:type_name -> kvorum.v1.RemoveEntryRecord
-	27, // 10: kvorum.v1.MetadataRecord.config:type_name -> kvorum.v1.ConfigRecord
-	28, // 11: kvorum.v1.MetadataRecord.remove_config:type_name -> kvorum.v1.RemoveConfigRecord
-	30, // 12: kvorum.v1.MetadataRecord.client_quota:type_name -> kvorum.v1.ClientQuotaRecord
-	31, // 13: kvorum.v1.MetadataRecord.remove_client_quota:type_name -> kvorum.v1.RemoveClientQuotaRecord
-	33, // 14: kvorum.v1.MetadataRecord.access_control_entry:type_name -> kvorum.v1.AccessControlEntryRecord
-	34, // 15: kvorum.v1.MetadataRecord.remove_access_control_entry:type_name -> kvorum.v1.RemoveAccessControlEntryRecord
-	37, // 16: kvorum.v1.MetadataRecord.user_scram_credential:type_name -> kvorum.v1.UserScramCredentialRecord
-	38, // 17: kvorum.v1.MetadataRecord.remove_user_scram_credential:type_name -> kvorum.v1.RemoveUserScramCredentialRecord
-	39, // 18: kvorum.v1.MetadataRecord.feature_level:type_name -> kvorum.v1.FeatureLevelRecord
-	40, // 19: kvorum.v1.MetadataRecord.producer_ids:type_name -> kvorum.v1.ProducerIdsRecord
-	41, // 20: kvorum.v1.MetadataRecord.completed_request:type_name -> kvorum.v1.CompletedRequestRecord
-	43, // 21: kvorum.v1.MetadataRecord.expire_requests:type_name -> kvorum.v1.ExpireRequestsRecord
-	44, // 22: kvorum.v1.MetadataRecord.write_reason:type_name -> kvorum.v1.WriteReasonRecord
-	45, // 23: kvorum.v1.MetadataRecord.session:type_name -> kvorum.v1.SessionRecord
-	46, // 24: kvorum.v1.MetadataRecord.remove_session:type_name -> kvorum.v1.RemoveSessionRecord
-	47, // 25: kvorum.v1.MetadataRecord.lock_number:type_name -> kvorum.v1.LockNumberRecord
-	52, // 26: kvorum.v1.MetadataRecord.kafka_cluster:type_name -> kvorum.v1.KafkaClusterRecord
-	55, // 27: kvorum.v1.MetadataRecord.kafka_quorum:type_name -> kvorum.v1.KafkaQuorumRecord
-	35, // 28: kvorum.v1.MetadataRecord.block:type_name -> kvorum.v1.BlockRecord
-	36, // 29: kvorum.v1.MetadataRecord.remove_block:type_name -> kvorum.v1.RemoveBlockRecord
-	56, // 30: kvorum.v1.MetadataRecord.topic_policy:type_name -> kvorum.v1.TopicPolicyRecord
-	57, // 31: kvorum.v1.MetadataRecord.remove_topic_policy:type_name -> kvorum.v1.RemoveTopicPolicyRecord
-	58, // 32: kvorum.v1.MetadataRecord.stalled_brokers:type_name -> kvorum.v1.StalledBrokersRecord
-	62, // 33: kvorum.v1.MetadataRecord.balance:type_name -> kvorum.v1.BalanceRecord
-	53, // 34: kvorum.v1.MetadataRecord.kafka_history:type_name -> kvorum.v1.KafkaHistoryRecord
-	48, // 35: kvorum.v1.MetadataRecord.lease:type_name -> kvorum.v1.LeaseRecord
-	49, // 36: kvorum.v1.MetadataRecord.remove_lease:type_name -> kvorum.v1.RemoveLeaseRecord
-	50, // 37: kvorum.v1.MetadataRecord.claims:type_name -> kvorum.v1.ClaimsRecord
-	51, // 38: kvorum.v1.MetadataRecord.claim_generation:type_name -> kvorum.v1.ClaimGenerationRecord
-	25, // 39: kvorum.v1.MetadataRecord.expiry_clock:type_name -> kvorum.v1.ExpiryClockRecord
-	26, // 40: kvorum.v1.MetadataRecord.entry_limits:type_name -> kvorum.v1.EntryLimitsRecord
-	64, // 41: kvorum.v1.MetadataRecord.tenant:type_name -> kvorum.v1.TenantRecord
-	65, // 42: kvorum.v1.MetadataRecord.remove_tenant:type_name -> kvorum.v1.RemoveTenantRecord
-	66, // 43: kvorum.v1.MetadataRecord.tenant_revision:type_name -> kvorum.v1.TenantRevisionRecord
-	67, // 44: kvorum.v1.MetadataRecord.tenant_lease:type_name -> kvorum.v1.TenantLeaseRecord
-	68, // 45: kvorum.v1.MetadataRecord.tenant_compaction:type_name -> kvorum.v1.TenantCompactionRecord
-	70, // 46: kvorum.v1.MetadataRecord.tenant_content:type_name -> kvorum.v1.TenantContentRecord
-	71, // 47: kvorum.v1.MetadataRecord.tenant_purge:type_name -> kvorum.v1.TenantPurgeRecord
-	72, // 48: kvorum.v1.MetadataRecord.etcd_member:type_name -> kvorum.v1.EtcdMemberRecord
-	12, // 49: kvorum.v1.RecordBatchPayload.records:type_name -> kvorum.v1.MetadataRecord
-	12, // 50: kvorum.v1.RecordBatchPayload.private_records:type_name -> kvorum.v1.MetadataRecord
-	87, // 51: kvorum.v1.RegisterBrokerRecord.endpoints:type_name -> kvorum.v1.Endpoint
-	88, // 52: kvorum.v1.RegisterBrokerRecord.features:type_name -> kvorum.v1.SupportedFeature
-	15, // 53: kvorum.v1.RegisterBrokerRecord.cordoned_log_dirs:type_name -> kvorum.v1.LogDirList
-	15, // 54: kvorum.v1.BrokerRegistrationChangeRecord.cordoned_log_dirs:type_name -> kvorum.v1.LogDirList
-	0,  // 55: kvorum.v1.PartitionRecord.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
-	0,  // 56: kvorum.v1.PartitionChangeRecord.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
-	89, // 57: kvorum.v1.EntryRecord.owner:type_name -> kvorum.v1.EntryOwner
-	10, // 58: kvorum.v1.EntryLimitsRecord.scope:type_name -> kvorum.v1.EntryLimitsRecord.Scope
-	1,  // 59: kvorum.v1.ConfigRecord.resource_type:type_name -> kvorum.v1.ConfigResourceType
-	1,  // 60: kvorum.v1.RemoveConfigRecord.resource_type:type_name -> kvorum.v1.ConfigResourceType
-	2,  // 61: kvorum.v1.QuotaEntity.type:type_name -> kvorum.v1.QuotaEntityType
-	29, // 62: kvorum.v1.ClientQuotaRecord.entity:type_name -> kvorum.v1.QuotaEntity
-	29, // 63: kvorum.v1.RemoveClientQuotaRecord.entity:type_name -> kvorum.v1.QuotaEntity
-	3,  // 64: kvorum.v1.AclBinding.resource_type:type_name -> kvorum.v1.AclResourceType
-	4,  // 65: kvorum.v1.AclBinding.pattern_type:type_name -> kvorum.v1.AclPatternType
-	5,  // 66: kvorum.v1.AclBinding.operation:type_name -> kvorum.v1.AclOperation
-	6,  // 67: kvorum.v1.AclBinding.permission:type_name -> kvorum.v1.AclPermission
-	32, // 68: kvorum.v1.AccessControlEntryRecord.binding:type_name -> kvorum.v1.AclBinding
-	7,  // 69: kvorum.v1.UserScramCredentialRecord.mechanism:type_name -> kvorum.v1.ScramMechanism
-	7,  // 70: kvorum.v1.RemoveUserScramCredentialRecord.mechanism:type_name -> kvorum.v1.ScramMechanism
-	74, // 71: kvorum.v1.StoredError.facts:type_name -> kvorum.v1.StoredError.FactsEntry
-	75, // 72: kvorum.v1.ExpireRequestsRecord.evictions:type_name -> kvorum.v1.ExpireRequestsRecord.Eviction
-	73, // 73: kvorum.v1.WriteReasonRecord.outcome:type_name -> kvorum.v1.TenantOutcome
-	76, // 74: kvorum.v1.ClaimsRecord.grants:type_name -> kvorum.v1.ClaimsRecord.Grants
-	54, // 75: kvorum.v1.KafkaClusterRecord.kraft_voters:type_name -> kvorum.v1.KafkaVoter
-	90, // 76: kvorum.v1.KafkaHistoryRecord.epochs:type_name -> kvorum.v1.EpochSpan
-	77, // 77: kvorum.v1.KafkaHistoryRecord.refusals:type_name -> kvorum.v1.KafkaHistoryRecord.Refusal
-	54, // 78: kvorum.v1.KafkaQuorumRecord.voters:type_name -> kvorum.v1.KafkaVoter
-	78, // 79: kvorum.v1.TopicPolicyRecord.configs:type_name -> kvorum.v1.TopicPolicyRecord.ConfigRule
-	79, // 80: kvorum.v1.StalledBrokersRecord.brokers:type_name -> kvorum.v1.StalledBrokersRecord.StalledBroker
-	80, // 81: kvorum.v1.BalanceSettings.excluded_topics:type_name -> kvorum.v1.BalanceSettings.Topics
-	11, // 82: kvorum.v1.BalanceOutcome.result:type_name -> kvorum.v1.BalanceOutcome.Result
-	60, // 83: kvorum.v1.BalanceRecord.settings:type_name -> kvorum.v1.BalanceSettings
-	81, // 84: kvorum.v1.BalanceRecord.removals:type_name -> kvorum.v1.BalanceRecord.Removal
-	82, // 85: kvorum.v1.BalanceRecord.factors:type_name -> kvorum.v1.BalanceRecord.Factor
-	59, // 86: kvorum.v1.BalanceRecord.rebalance:type_name -> kvorum.v1.BalanceConsent
-	83, // 87: kvorum.v1.BalanceRecord.moves:type_name -> kvorum.v1.BalanceRecord.Move
-	61, // 88: kvorum.v1.BalanceRecord.outcome:type_name -> kvorum.v1.BalanceOutcome
-	84, // 89: kvorum.v1.TenantBinding.password:type_name -> kvorum.v1.TenantBinding.Password
-	8,  // 90: kvorum.v1.TenantRecord.state:type_name -> kvorum.v1.TenantState
-	63, // 91: kvorum.v1.TenantRecord.bindings:type_name -> kvorum.v1.TenantBinding
-	85, // 92: kvorum.v1.TenantRevisionRecord.operations:type_name -> kvorum.v1.TenantRevisionRecord.Operation
-	67, // 93: kvorum.v1.TenantContentRecord.leases:type_name -> kvorum.v1.TenantLeaseRecord
-	69, // 94: kvorum.v1.TenantContentRecord.keys:type_name -> kvorum.v1.TenantKey
-	86, // 95: kvorum.v1.TenantContentRecord.changes:type_name -> kvorum.v1.TenantContentRecord.Change
-	59, // 96: kvorum.v1.BalanceRecord.Removal.consent:type_name -> kvorum.v1.BalanceConsent
-	59, // 97: kvorum.v1.BalanceRecord.Factor.consent:type_name -> kvorum.v1.BalanceConsent
-	69, // 98: kvorum.v1.TenantContentRecord.Change.before:type_name -> kvorum.v1.TenantKey
-	99, // [99:99] is the sub-list for method output_type
-	99, // [99:99] is the sub-list for method input_type
-	99, // [99:99] is the sub-list for extension type_name
-	99, // [99:99] is the sub-list for extension extendee
-	0,  // [0:99] is the sub-list for field type_name
+	14,  // 0: kvorum.v1.MetadataRecord.no_op:type_name -> kvorum.v1.NoOpRecord
+	16,  // 1: kvorum.v1.MetadataRecord.register_broker:type_name -> kvorum.v1.RegisterBrokerRecord
+	17,  // 2: kvorum.v1.MetadataRecord.unregister_broker:type_name -> kvorum.v1.UnregisterBrokerRecord
+	18,  // 3: kvorum.v1.MetadataRecord.broker_registration_change:type_name -> kvorum.v1.BrokerRegistrationChangeRecord
+	19,  // 4: kvorum.v1.MetadataRecord.topic:type_name -> kvorum.v1.TopicRecord
+	20,  // 5: kvorum.v1.MetadataRecord.remove_topic:type_name -> kvorum.v1.RemoveTopicRecord
+	21,  // 6: kvorum.v1.MetadataRecord.partition:type_name -> kvorum.v1.PartitionRecord
+	22,  // 7: kvorum.v1.MetadataRecord.partition_change:type_name -> kvorum.v1.PartitionChangeRecord
+	23,  // 8: kvorum.v1.MetadataRecord.entry:type_name -> kvorum.v1.EntryRecord
+	24,  // 9: kvorum.v1.MetadataRecord.remove_entry:type_name -> kvorum.v1.RemoveEntryRecord
+	27,  // 10: kvorum.v1.MetadataRecord.config:type_name -> kvorum.v1.ConfigRecord
+	28,  // 11: kvorum.v1.MetadataRecord.remove_config:type_name -> kvorum.v1.RemoveConfigRecord
+	30,  // 12: kvorum.v1.MetadataRecord.client_quota:type_name -> kvorum.v1.ClientQuotaRecord
+	31,  // 13: kvorum.v1.MetadataRecord.remove_client_quota:type_name -> kvorum.v1.RemoveClientQuotaRecord
+	33,  // 14: kvorum.v1.MetadataRecord.access_control_entry:type_name -> kvorum.v1.AccessControlEntryRecord
+	34,  // 15: kvorum.v1.MetadataRecord.remove_access_control_entry:type_name -> kvorum.v1.RemoveAccessControlEntryRecord
+	37,  // 16: kvorum.v1.MetadataRecord.user_scram_credential:type_name -> kvorum.v1.UserScramCredentialRecord
+	38,  // 17: kvorum.v1.MetadataRecord.remove_user_scram_credential:type_name -> kvorum.v1.RemoveUserScramCredentialRecord
+	39,  // 18: kvorum.v1.MetadataRecord.feature_level:type_name -> kvorum.v1.FeatureLevelRecord
+	40,  // 19: kvorum.v1.MetadataRecord.producer_ids:type_name -> kvorum.v1.ProducerIdsRecord
+	41,  // 20: kvorum.v1.MetadataRecord.completed_request:type_name -> kvorum.v1.CompletedRequestRecord
+	43,  // 21: kvorum.v1.MetadataRecord.expire_requests:type_name -> kvorum.v1.ExpireRequestsRecord
+	44,  // 22: kvorum.v1.MetadataRecord.write_reason:type_name -> kvorum.v1.WriteReasonRecord
+	45,  // 23: kvorum.v1.MetadataRecord.session:type_name -> kvorum.v1.SessionRecord
+	46,  // 24: kvorum.v1.MetadataRecord.remove_session:type_name -> kvorum.v1.RemoveSessionRecord
+	47,  // 25: kvorum.v1.MetadataRecord.lock_number:type_name -> kvorum.v1.LockNumberRecord
+	52,  // 26: kvorum.v1.MetadataRecord.kafka_cluster:type_name -> kvorum.v1.KafkaClusterRecord
+	55,  // 27: kvorum.v1.MetadataRecord.kafka_quorum:type_name -> kvorum.v1.KafkaQuorumRecord
+	35,  // 28: kvorum.v1.MetadataRecord.block:type_name -> kvorum.v1.BlockRecord
+	36,  // 29: kvorum.v1.MetadataRecord.remove_block:type_name -> kvorum.v1.RemoveBlockRecord
+	56,  // 30: kvorum.v1.MetadataRecord.topic_policy:type_name -> kvorum.v1.TopicPolicyRecord
+	57,  // 31: kvorum.v1.MetadataRecord.remove_topic_policy:type_name -> kvorum.v1.RemoveTopicPolicyRecord
+	58,  // 32: kvorum.v1.MetadataRecord.stalled_brokers:type_name -> kvorum.v1.StalledBrokersRecord
+	62,  // 33: kvorum.v1.MetadataRecord.balance:type_name -> kvorum.v1.BalanceRecord
+	53,  // 34: kvorum.v1.MetadataRecord.kafka_history:type_name -> kvorum.v1.KafkaHistoryRecord
+	48,  // 35: kvorum.v1.MetadataRecord.lease:type_name -> kvorum.v1.LeaseRecord
+	49,  // 36: kvorum.v1.MetadataRecord.remove_lease:type_name -> kvorum.v1.RemoveLeaseRecord
+	50,  // 37: kvorum.v1.MetadataRecord.claims:type_name -> kvorum.v1.ClaimsRecord
+	51,  // 38: kvorum.v1.MetadataRecord.claim_generation:type_name -> kvorum.v1.ClaimGenerationRecord
+	25,  // 39: kvorum.v1.MetadataRecord.expiry_clock:type_name -> kvorum.v1.ExpiryClockRecord
+	26,  // 40: kvorum.v1.MetadataRecord.entry_limits:type_name -> kvorum.v1.EntryLimitsRecord
+	65,  // 41: kvorum.v1.MetadataRecord.tenant:type_name -> kvorum.v1.TenantRecord
+	66,  // 42: kvorum.v1.MetadataRecord.remove_tenant:type_name -> kvorum.v1.RemoveTenantRecord
+	67,  // 43: kvorum.v1.MetadataRecord.tenant_revision:type_name -> kvorum.v1.TenantRevisionRecord
+	68,  // 44: kvorum.v1.MetadataRecord.tenant_lease:type_name -> kvorum.v1.TenantLeaseRecord
+	69,  // 45: kvorum.v1.MetadataRecord.tenant_compaction:type_name -> kvorum.v1.TenantCompactionRecord
+	71,  // 46: kvorum.v1.MetadataRecord.tenant_content:type_name -> kvorum.v1.TenantContentRecord
+	72,  // 47: kvorum.v1.MetadataRecord.tenant_purge:type_name -> kvorum.v1.TenantPurgeRecord
+	73,  // 48: kvorum.v1.MetadataRecord.etcd_member:type_name -> kvorum.v1.EtcdMemberRecord
+	12,  // 49: kvorum.v1.RecordBatchPayload.records:type_name -> kvorum.v1.MetadataRecord
+	12,  // 50: kvorum.v1.RecordBatchPayload.private_records:type_name -> kvorum.v1.MetadataRecord
+	89,  // 51: kvorum.v1.RegisterBrokerRecord.endpoints:type_name -> kvorum.v1.Endpoint
+	90,  // 52: kvorum.v1.RegisterBrokerRecord.features:type_name -> kvorum.v1.SupportedFeature
+	15,  // 53: kvorum.v1.RegisterBrokerRecord.cordoned_log_dirs:type_name -> kvorum.v1.LogDirList
+	15,  // 54: kvorum.v1.BrokerRegistrationChangeRecord.cordoned_log_dirs:type_name -> kvorum.v1.LogDirList
+	0,   // 55: kvorum.v1.PartitionRecord.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
+	0,   // 56: kvorum.v1.PartitionChangeRecord.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
+	91,  // 57: kvorum.v1.EntryRecord.owner:type_name -> kvorum.v1.EntryOwner
+	10,  // 58: kvorum.v1.EntryLimitsRecord.scope:type_name -> kvorum.v1.EntryLimitsRecord.Scope
+	1,   // 59: kvorum.v1.ConfigRecord.resource_type:type_name -> kvorum.v1.ConfigResourceType
+	1,   // 60: kvorum.v1.RemoveConfigRecord.resource_type:type_name -> kvorum.v1.ConfigResourceType
+	2,   // 61: kvorum.v1.QuotaEntity.type:type_name -> kvorum.v1.QuotaEntityType
+	29,  // 62: kvorum.v1.ClientQuotaRecord.entity:type_name -> kvorum.v1.QuotaEntity
+	29,  // 63: kvorum.v1.RemoveClientQuotaRecord.entity:type_name -> kvorum.v1.QuotaEntity
+	3,   // 64: kvorum.v1.AclBinding.resource_type:type_name -> kvorum.v1.AclResourceType
+	4,   // 65: kvorum.v1.AclBinding.pattern_type:type_name -> kvorum.v1.AclPatternType
+	5,   // 66: kvorum.v1.AclBinding.operation:type_name -> kvorum.v1.AclOperation
+	6,   // 67: kvorum.v1.AclBinding.permission:type_name -> kvorum.v1.AclPermission
+	32,  // 68: kvorum.v1.AccessControlEntryRecord.binding:type_name -> kvorum.v1.AclBinding
+	7,   // 69: kvorum.v1.UserScramCredentialRecord.mechanism:type_name -> kvorum.v1.ScramMechanism
+	7,   // 70: kvorum.v1.RemoveUserScramCredentialRecord.mechanism:type_name -> kvorum.v1.ScramMechanism
+	75,  // 71: kvorum.v1.StoredError.facts:type_name -> kvorum.v1.StoredError.FactsEntry
+	76,  // 72: kvorum.v1.ExpireRequestsRecord.evictions:type_name -> kvorum.v1.ExpireRequestsRecord.Eviction
+	74,  // 73: kvorum.v1.WriteReasonRecord.outcome:type_name -> kvorum.v1.TenantOutcome
+	77,  // 74: kvorum.v1.ClaimsRecord.grants:type_name -> kvorum.v1.ClaimsRecord.Grants
+	54,  // 75: kvorum.v1.KafkaClusterRecord.kraft_voters:type_name -> kvorum.v1.KafkaVoter
+	92,  // 76: kvorum.v1.KafkaHistoryRecord.epochs:type_name -> kvorum.v1.EpochSpan
+	78,  // 77: kvorum.v1.KafkaHistoryRecord.refusals:type_name -> kvorum.v1.KafkaHistoryRecord.Refusal
+	54,  // 78: kvorum.v1.KafkaQuorumRecord.voters:type_name -> kvorum.v1.KafkaVoter
+	79,  // 79: kvorum.v1.TopicPolicyRecord.configs:type_name -> kvorum.v1.TopicPolicyRecord.ConfigRule
+	80,  // 80: kvorum.v1.StalledBrokersRecord.brokers:type_name -> kvorum.v1.StalledBrokersRecord.StalledBroker
+	81,  // 81: kvorum.v1.BalanceSettings.excluded_topics:type_name -> kvorum.v1.BalanceSettings.Topics
+	11,  // 82: kvorum.v1.BalanceOutcome.result:type_name -> kvorum.v1.BalanceOutcome.Result
+	60,  // 83: kvorum.v1.BalanceRecord.settings:type_name -> kvorum.v1.BalanceSettings
+	82,  // 84: kvorum.v1.BalanceRecord.removals:type_name -> kvorum.v1.BalanceRecord.Removal
+	83,  // 85: kvorum.v1.BalanceRecord.factors:type_name -> kvorum.v1.BalanceRecord.Factor
+	59,  // 86: kvorum.v1.BalanceRecord.rebalance:type_name -> kvorum.v1.BalanceConsent
+	84,  // 87: kvorum.v1.BalanceRecord.moves:type_name -> kvorum.v1.BalanceRecord.Move
+	61,  // 88: kvorum.v1.BalanceRecord.outcome:type_name -> kvorum.v1.BalanceOutcome
+	85,  // 89: kvorum.v1.TenantBinding.password:type_name -> kvorum.v1.TenantBinding.Password
+	86,  // 90: kvorum.v1.TenantRole.permissions:type_name -> kvorum.v1.TenantRole.Permission
+	8,   // 91: kvorum.v1.TenantRecord.state:type_name -> kvorum.v1.TenantState
+	63,  // 92: kvorum.v1.TenantRecord.bindings:type_name -> kvorum.v1.TenantBinding
+	64,  // 93: kvorum.v1.TenantRecord.roles:type_name -> kvorum.v1.TenantRole
+	87,  // 94: kvorum.v1.TenantRevisionRecord.operations:type_name -> kvorum.v1.TenantRevisionRecord.Operation
+	68,  // 95: kvorum.v1.TenantContentRecord.leases:type_name -> kvorum.v1.TenantLeaseRecord
+	70,  // 96: kvorum.v1.TenantContentRecord.keys:type_name -> kvorum.v1.TenantKey
+	88,  // 97: kvorum.v1.TenantContentRecord.changes:type_name -> kvorum.v1.TenantContentRecord.Change
+	59,  // 98: kvorum.v1.BalanceRecord.Removal.consent:type_name -> kvorum.v1.BalanceConsent
+	59,  // 99: kvorum.v1.BalanceRecord.Factor.consent:type_name -> kvorum.v1.BalanceConsent
+	70,  // 100: kvorum.v1.TenantContentRecord.Change.before:type_name -> kvorum.v1.TenantKey
+	101, // [101:101] is the sub-list for method output_type
+	101, // [101:101] is the sub-list for method input_type
+	101, // [101:101] is the sub-list for extension type_name
+	101, // [101:101] is the sub-list for extension extendee
+	0,   // [0:101] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_record_proto_init() }
@@ -7791,14 +8035,15 @@ func file_kvorum_v1_record_proto_init() {
 	file_kvorum_v1_record_proto_msgTypes[17].OneofWrappers = []any{}
 	file_kvorum_v1_record_proto_msgTypes[39].OneofWrappers = []any{}
 	file_kvorum_v1_record_proto_msgTypes[48].OneofWrappers = []any{}
-	file_kvorum_v1_record_proto_msgTypes[66].OneofWrappers = []any{}
+	file_kvorum_v1_record_proto_msgTypes[61].OneofWrappers = []any{}
+	file_kvorum_v1_record_proto_msgTypes[67].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_record_proto_rawDesc), len(file_kvorum_v1_record_proto_rawDesc)),
 			NumEnums:      12,
-			NumMessages:   75,
+			NumMessages:   77,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

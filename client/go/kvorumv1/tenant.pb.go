@@ -81,13 +81,176 @@ func (x *TenantLimits) GetMaxLeases() int64 {
 	return 0
 }
 
+// How clients reach a tenant. An unset field leaves its setting unchanged. All but the shared port
+// need metadata.version 12.
+type TenantPort struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A number in the range of etcd-tenant-ports, "main" for the whole port of etcd-listener, or
+	// "shared". The default is "main" if User:ANONYMOUS is bound, and otherwise "shared".
+	Port string `protobuf:"bytes,1,opt,name=port,proto3" json:"port,omitempty"`
+	// Up to 16 KiB of CA certificates in PEM, or empty for none. Their certificates name this tenant's
+	// users by their common names.
+	ClientCa            *string `protobuf:"bytes,2,opt,name=client_ca,json=clientCa,proto3,oneof" json:"client_ca,omitempty"`
+	RequiresCertificate *bool   `protobuf:"varint,3,opt,name=requires_certificate,json=requiresCertificate,proto3,oneof" json:"requires_certificate,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
+}
+
+func (x *TenantPort) Reset() {
+	*x = TenantPort{}
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantPort) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantPort) ProtoMessage() {}
+
+func (x *TenantPort) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantPort.ProtoReflect.Descriptor instead.
+func (*TenantPort) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *TenantPort) GetPort() string {
+	if x != nil {
+		return x.Port
+	}
+	return ""
+}
+
+func (x *TenantPort) GetClientCa() string {
+	if x != nil && x.ClientCa != nil {
+		return *x.ClientCa
+	}
+	return ""
+}
+
+func (x *TenantPort) GetRequiresCertificate() bool {
+	if x != nil && x.RequiresCertificate != nil {
+		return *x.RequiresCertificate
+	}
+	return false
+}
+
+// Creates a binding, or changes only the parts of it that are set.
+type TenantBindingChange struct {
+	state     protoimpl.MessageState  `protogen:"open.v1"`
+	Principal string                  `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
+	ReadOnly  *bool                   `protobuf:"varint,2,opt,name=read_only,json=readOnly,proto3,oneof" json:"read_only,omitempty"` // a new binding can read and write by default
+	Password  *TenantBinding_Password `protobuf:"bytes,3,opt,name=password,proto3" json:"password,omitempty"`
+	// The new password's key under the present salt and iterations. If it equals the stored key, the
+	// password and its tokens stay as they are.
+	PresentKey      []byte `protobuf:"bytes,4,opt,name=present_key,json=presentKey,proto3" json:"present_key,omitempty"`
+	RemovesPassword bool   `protobuf:"varint,5,opt,name=removes_password,json=removesPassword,proto3" json:"removes_password,omitempty"`
+	IsRoot          *bool  `protobuf:"varint,6,opt,name=is_root,json=isRoot,proto3,oneof" json:"is_root,omitempty"` // grants or revokes etcd's root role
+	// Lets the cluster's CA identify the principal, which must then be unique in the cluster. That is
+	// the default, except on an own port for a new user with a password or under a client CA.
+	AcceptsCertificate bool `protobuf:"varint,7,opt,name=accepts_certificate,json=acceptsCertificate,proto3" json:"accepts_certificate,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
+}
+
+func (x *TenantBindingChange) Reset() {
+	*x = TenantBindingChange{}
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantBindingChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantBindingChange) ProtoMessage() {}
+
+func (x *TenantBindingChange) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantBindingChange.ProtoReflect.Descriptor instead.
+func (*TenantBindingChange) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *TenantBindingChange) GetPrincipal() string {
+	if x != nil {
+		return x.Principal
+	}
+	return ""
+}
+
+func (x *TenantBindingChange) GetReadOnly() bool {
+	if x != nil && x.ReadOnly != nil {
+		return *x.ReadOnly
+	}
+	return false
+}
+
+func (x *TenantBindingChange) GetPassword() *TenantBinding_Password {
+	if x != nil {
+		return x.Password
+	}
+	return nil
+}
+
+func (x *TenantBindingChange) GetPresentKey() []byte {
+	if x != nil {
+		return x.PresentKey
+	}
+	return nil
+}
+
+func (x *TenantBindingChange) GetRemovesPassword() bool {
+	if x != nil {
+		return x.RemovesPassword
+	}
+	return false
+}
+
+func (x *TenantBindingChange) GetIsRoot() bool {
+	if x != nil && x.IsRoot != nil {
+		return *x.IsRoot
+	}
+	return false
+}
+
+func (x *TenantBindingChange) GetAcceptsCertificate() bool {
+	if x != nil {
+		return x.AcceptsCertificate
+	}
+	return false
+}
+
 type TenantInfo struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
 	Name              string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Id                string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"` // 16 hexadecimal digits
 	State             TenantState            `protobuf:"varint,3,opt,name=state,proto3,enum=kvorum.v1.TenantState" json:"state,omitempty"`
 	Limits            *TenantLimits          `protobuf:"bytes,4,opt,name=limits,proto3" json:"limits,omitempty"`
-	Bindings          []*TenantInfo_Binding  `protobuf:"bytes,5,rep,name=bindings,proto3" json:"bindings,omitempty"`
+	Bindings          []*TenantInfo_Binding  `protobuf:"bytes,5,rep,name=bindings,proto3" json:"bindings,omitempty"` // a list of all tenants omits those that have only roles
 	Revision          int64                  `protobuf:"varint,6,opt,name=revision,proto3" json:"revision,omitempty"`
 	CompactedRevision int64                  `protobuf:"varint,7,opt,name=compacted_revision,json=compactedRevision,proto3" json:"compacted_revision,omitempty"` // 0 before the first compaction
 	KeyCount          int64                  `protobuf:"varint,8,opt,name=key_count,json=keyCount,proto3" json:"key_count,omitempty"`
@@ -95,15 +258,16 @@ type TenantInfo struct {
 	HistoryBytes      int64                  `protobuf:"varint,10,opt,name=history_bytes,json=historyBytes,proto3" json:"history_bytes,omitempty"`
 	LeaseCount        int64                  `protobuf:"varint,11,opt,name=lease_count,json=leaseCount,proto3" json:"lease_count,omitempty"`
 	// The bytes that each controller needs if the tenant reaches its limits.
-	MemoryAtLimits int64 `protobuf:"varint,20,opt,name=memory_at_limits,json=memoryAtLimits,proto3" json:"memory_at_limits,omitempty"`
-	DiskAtLimits   int64 `protobuf:"varint,21,opt,name=disk_at_limits,json=diskAtLimits,proto3" json:"disk_at_limits,omitempty"`
+	MemoryAtLimits int64       `protobuf:"varint,20,opt,name=memory_at_limits,json=memoryAtLimits,proto3" json:"memory_at_limits,omitempty"`
+	DiskAtLimits   int64       `protobuf:"varint,21,opt,name=disk_at_limits,json=diskAtLimits,proto3" json:"disk_at_limits,omitempty"`
+	Port           *TenantPort `protobuf:"bytes,12,opt,name=port,proto3" json:"port,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *TenantInfo) Reset() {
 	*x = TenantInfo{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[1]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -115,7 +279,7 @@ func (x *TenantInfo) String() string {
 func (*TenantInfo) ProtoMessage() {}
 
 func (x *TenantInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[1]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -128,7 +292,7 @@ func (x *TenantInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantInfo.ProtoReflect.Descriptor instead.
 func (*TenantInfo) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{1}
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *TenantInfo) GetName() string {
@@ -222,6 +386,13 @@ func (x *TenantInfo) GetDiskAtLimits() int64 {
 	return 0
 }
 
+func (x *TenantInfo) GetPort() *TenantPort {
+	if x != nil {
+		return x.Port
+	}
+	return nil
+}
+
 type CreateTenantRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId     string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
@@ -229,13 +400,15 @@ type CreateTenantRequest struct {
 	Limits        *TenantLimits          `protobuf:"bytes,3,opt,name=limits,proto3" json:"limits,omitempty"`
 	Bindings      []*TenantBinding       `protobuf:"bytes,4,rep,name=bindings,proto3" json:"bindings,omitempty"` // at most 100
 	Options       *WriteOptions          `protobuf:"bytes,5,opt,name=options,proto3" json:"options,omitempty"`
+	Port          *TenantPort            `protobuf:"bytes,6,opt,name=port,proto3" json:"port,omitempty"`
+	Changes       []*TenantBindingChange `protobuf:"bytes,7,rep,name=changes,proto3" json:"changes,omitempty"` // applied after `bindings`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CreateTenantRequest) Reset() {
 	*x = CreateTenantRequest{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[2]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -247,7 +420,7 @@ func (x *CreateTenantRequest) String() string {
 func (*CreateTenantRequest) ProtoMessage() {}
 
 func (x *CreateTenantRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[2]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -260,7 +433,7 @@ func (x *CreateTenantRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTenantRequest.ProtoReflect.Descriptor instead.
 func (*CreateTenantRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{2}
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *CreateTenantRequest) GetClusterId() string {
@@ -298,6 +471,20 @@ func (x *CreateTenantRequest) GetOptions() *WriteOptions {
 	return nil
 }
 
+func (x *CreateTenantRequest) GetPort() *TenantPort {
+	if x != nil {
+		return x.Port
+	}
+	return nil
+}
+
+func (x *CreateTenantRequest) GetChanges() []*TenantBindingChange {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
 type CreateTenantResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Header        *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
@@ -308,7 +495,7 @@ type CreateTenantResponse struct {
 
 func (x *CreateTenantResponse) Reset() {
 	*x = CreateTenantResponse{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[3]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -320,7 +507,7 @@ func (x *CreateTenantResponse) String() string {
 func (*CreateTenantResponse) ProtoMessage() {}
 
 func (x *CreateTenantResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[3]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -333,7 +520,7 @@ func (x *CreateTenantResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTenantResponse.ProtoReflect.Descriptor instead.
 func (*CreateTenantResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{3}
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *CreateTenantResponse) GetHeader() *ResponseHeader {
@@ -358,13 +545,15 @@ type AlterTenantRequest struct {
 	Bind          []*TenantBinding       `protobuf:"bytes,4,rep,name=bind,proto3" json:"bind,omitempty"`     // each replaces its principal's binding, with the password
 	Unbind        []string               `protobuf:"bytes,5,rep,name=unbind,proto3" json:"unbind,omitempty"` // principals; one that is not bound is ignored
 	Options       *WriteOptions          `protobuf:"bytes,6,opt,name=options,proto3" json:"options,omitempty"`
+	Port          *TenantPort            `protobuf:"bytes,7,opt,name=port,proto3" json:"port,omitempty"`
+	Changes       []*TenantBindingChange `protobuf:"bytes,8,rep,name=changes,proto3" json:"changes,omitempty"` // applied after `unbind` and `bind`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AlterTenantRequest) Reset() {
 	*x = AlterTenantRequest{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[4]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -376,7 +565,7 @@ func (x *AlterTenantRequest) String() string {
 func (*AlterTenantRequest) ProtoMessage() {}
 
 func (x *AlterTenantRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[4]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -389,7 +578,7 @@ func (x *AlterTenantRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterTenantRequest.ProtoReflect.Descriptor instead.
 func (*AlterTenantRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{4}
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *AlterTenantRequest) GetClusterId() string {
@@ -434,6 +623,20 @@ func (x *AlterTenantRequest) GetOptions() *WriteOptions {
 	return nil
 }
 
+func (x *AlterTenantRequest) GetPort() *TenantPort {
+	if x != nil {
+		return x.Port
+	}
+	return nil
+}
+
+func (x *AlterTenantRequest) GetChanges() []*TenantBindingChange {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
 type AlterTenantResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Header        *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
@@ -444,7 +647,7 @@ type AlterTenantResponse struct {
 
 func (x *AlterTenantResponse) Reset() {
 	*x = AlterTenantResponse{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[5]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -456,7 +659,7 @@ func (x *AlterTenantResponse) String() string {
 func (*AlterTenantResponse) ProtoMessage() {}
 
 func (x *AlterTenantResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[5]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -469,7 +672,7 @@ func (x *AlterTenantResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterTenantResponse.ProtoReflect.Descriptor instead.
 func (*AlterTenantResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{5}
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *AlterTenantResponse) GetHeader() *ResponseHeader {
@@ -497,7 +700,7 @@ type DeleteTenantRequest struct {
 
 func (x *DeleteTenantRequest) Reset() {
 	*x = DeleteTenantRequest{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[6]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -509,7 +712,7 @@ func (x *DeleteTenantRequest) String() string {
 func (*DeleteTenantRequest) ProtoMessage() {}
 
 func (x *DeleteTenantRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[6]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -522,7 +725,7 @@ func (x *DeleteTenantRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTenantRequest.ProtoReflect.Descriptor instead.
 func (*DeleteTenantRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{6}
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *DeleteTenantRequest) GetClusterId() string {
@@ -555,7 +758,7 @@ type DeleteTenantResponse struct {
 
 func (x *DeleteTenantResponse) Reset() {
 	*x = DeleteTenantResponse{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[7]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -567,7 +770,7 @@ func (x *DeleteTenantResponse) String() string {
 func (*DeleteTenantResponse) ProtoMessage() {}
 
 func (x *DeleteTenantResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[7]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -580,7 +783,7 @@ func (x *DeleteTenantResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTenantResponse.ProtoReflect.Descriptor instead.
 func (*DeleteTenantResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{7}
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *DeleteTenantResponse) GetHeader() *ResponseHeader {
@@ -602,15 +805,18 @@ type ImportTenantRequest struct {
 	//	*ImportTenantRequest_Begin_
 	//	*ImportTenantRequest_Content_
 	//	*ImportTenantRequest_Finish_
-	Step          isImportTenantRequest_Step `protobuf_oneof:"step"`
-	Options       *WriteOptions              `protobuf:"bytes,7,opt,name=options,proto3" json:"options,omitempty"`
+	Step    isImportTenantRequest_Step `protobuf_oneof:"step"`
+	Options *WriteOptions              `protobuf:"bytes,7,opt,name=options,proto3" json:"options,omitempty"`
+	// If present, `begin` checks these, and `finish` replaces the tenant's users and roles with them.
+	// That turns authentication on, and needs a port of its own.
+	Users         *ImportTenantRequest_Users `protobuf:"bytes,8,opt,name=users,proto3" json:"users,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImportTenantRequest) Reset() {
 	*x = ImportTenantRequest{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[8]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -622,7 +828,7 @@ func (x *ImportTenantRequest) String() string {
 func (*ImportTenantRequest) ProtoMessage() {}
 
 func (x *ImportTenantRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[8]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -635,7 +841,7 @@ func (x *ImportTenantRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportTenantRequest.ProtoReflect.Descriptor instead.
 func (*ImportTenantRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{8}
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ImportTenantRequest) GetClusterId() string {
@@ -700,6 +906,13 @@ func (x *ImportTenantRequest) GetOptions() *WriteOptions {
 	return nil
 }
 
+func (x *ImportTenantRequest) GetUsers() *ImportTenantRequest_Users {
+	if x != nil {
+		return x.Users
+	}
+	return nil
+}
+
 type isImportTenantRequest_Step interface {
 	isImportTenantRequest_Step()
 }
@@ -732,7 +945,7 @@ type ImportTenantResponse struct {
 
 func (x *ImportTenantResponse) Reset() {
 	*x = ImportTenantResponse{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[9]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -744,7 +957,7 @@ func (x *ImportTenantResponse) String() string {
 func (*ImportTenantResponse) ProtoMessage() {}
 
 func (x *ImportTenantResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[9]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -757,7 +970,7 @@ func (x *ImportTenantResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportTenantResponse.ProtoReflect.Descriptor instead.
 func (*ImportTenantResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{9}
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ImportTenantResponse) GetHeader() *ResponseHeader {
@@ -779,13 +992,14 @@ type ListTenantsRequest struct {
 	ClusterId     string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"` // if set, only this tenant is returned
 	Options       *ReadOptions           `protobuf:"bytes,3,opt,name=options,proto3" json:"options,omitempty"`
+	WithSalts     bool                   `protobuf:"varint,4,opt,name=with_salts,json=withSalts,proto3" json:"with_salts,omitempty"` // for TenantBindingChange.present_key; needs `name`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListTenantsRequest) Reset() {
 	*x = ListTenantsRequest{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[10]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -797,7 +1011,7 @@ func (x *ListTenantsRequest) String() string {
 func (*ListTenantsRequest) ProtoMessage() {}
 
 func (x *ListTenantsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[10]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -810,7 +1024,7 @@ func (x *ListTenantsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTenantsRequest.ProtoReflect.Descriptor instead.
 func (*ListTenantsRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{10}
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListTenantsRequest) GetClusterId() string {
@@ -834,6 +1048,13 @@ func (x *ListTenantsRequest) GetOptions() *ReadOptions {
 	return nil
 }
 
+func (x *ListTenantsRequest) GetWithSalts() bool {
+	if x != nil {
+		return x.WithSalts
+	}
+	return false
+}
+
 type ListTenantsResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Header        *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
@@ -844,7 +1065,7 @@ type ListTenantsResponse struct {
 
 func (x *ListTenantsResponse) Reset() {
 	*x = ListTenantsResponse{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[11]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -856,7 +1077,7 @@ func (x *ListTenantsResponse) String() string {
 func (*ListTenantsResponse) ProtoMessage() {}
 
 func (x *ListTenantsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[11]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -869,7 +1090,7 @@ func (x *ListTenantsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTenantsResponse.ProtoReflect.Descriptor instead.
 func (*ListTenantsResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{11}
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListTenantsResponse) GetHeader() *ResponseHeader {
@@ -887,17 +1108,23 @@ func (x *ListTenantsResponse) GetTenants() []*TenantInfo {
 }
 
 type TenantInfo_Binding struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Principal     string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
-	ReadOnly      bool                   `protobuf:"varint,2,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
-	HasPassword   bool                   `protobuf:"varint,3,opt,name=has_password,json=hasPassword,proto3" json:"has_password,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Principal   string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
+	ReadOnly    bool                   `protobuf:"varint,2,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
+	HasPassword bool                   `protobuf:"varint,3,opt,name=has_password,json=hasPassword,proto3" json:"has_password,omitempty"`
+	OnlyRoles   bool                   `protobuf:"varint,4,opt,name=only_roles,json=onlyRoles,proto3" json:"only_roles,omitempty"` // see TenantBinding
+	Roles       []string               `protobuf:"bytes,5,rep,name=roles,proto3" json:"roles,omitempty"`
+	IsLocal     bool                   `protobuf:"varint,6,opt,name=is_local,json=isLocal,proto3" json:"is_local,omitempty"`
+	// These two are set only if the request asks for salts.
+	Salt          []byte `protobuf:"bytes,7,opt,name=salt,proto3" json:"salt,omitempty"`
+	Iterations    int32  `protobuf:"varint,8,opt,name=iterations,proto3" json:"iterations,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TenantInfo_Binding) Reset() {
 	*x = TenantInfo_Binding{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[12]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -909,7 +1136,7 @@ func (x *TenantInfo_Binding) String() string {
 func (*TenantInfo_Binding) ProtoMessage() {}
 
 func (x *TenantInfo_Binding) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[12]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -922,7 +1149,7 @@ func (x *TenantInfo_Binding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantInfo_Binding.ProtoReflect.Descriptor instead.
 func (*TenantInfo_Binding) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{1, 0}
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{3, 0}
 }
 
 func (x *TenantInfo_Binding) GetPrincipal() string {
@@ -946,6 +1173,41 @@ func (x *TenantInfo_Binding) GetHasPassword() bool {
 	return false
 }
 
+func (x *TenantInfo_Binding) GetOnlyRoles() bool {
+	if x != nil {
+		return x.OnlyRoles
+	}
+	return false
+}
+
+func (x *TenantInfo_Binding) GetRoles() []string {
+	if x != nil {
+		return x.Roles
+	}
+	return nil
+}
+
+func (x *TenantInfo_Binding) GetIsLocal() bool {
+	if x != nil {
+		return x.IsLocal
+	}
+	return false
+}
+
+func (x *TenantInfo_Binding) GetSalt() []byte {
+	if x != nil {
+		return x.Salt
+	}
+	return nil
+}
+
+func (x *TenantInfo_Binding) GetIterations() int32 {
+	if x != nil {
+		return x.Iterations
+	}
+	return 0
+}
+
 type ImportTenantRequest_Begin struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Revision      int64                  `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"` // of the file
@@ -956,7 +1218,7 @@ type ImportTenantRequest_Begin struct {
 
 func (x *ImportTenantRequest_Begin) Reset() {
 	*x = ImportTenantRequest_Begin{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[13]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -968,7 +1230,7 @@ func (x *ImportTenantRequest_Begin) String() string {
 func (*ImportTenantRequest_Begin) ProtoMessage() {}
 
 func (x *ImportTenantRequest_Begin) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[13]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -981,7 +1243,7 @@ func (x *ImportTenantRequest_Begin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportTenantRequest_Begin.ProtoReflect.Descriptor instead.
 func (*ImportTenantRequest_Begin) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{8, 0}
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{10, 0}
 }
 
 func (x *ImportTenantRequest_Begin) GetRevision() int64 {
@@ -1009,7 +1271,7 @@ type ImportTenantRequest_Content struct {
 
 func (x *ImportTenantRequest_Content) Reset() {
 	*x = ImportTenantRequest_Content{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[14]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1021,7 +1283,7 @@ func (x *ImportTenantRequest_Content) String() string {
 func (*ImportTenantRequest_Content) ProtoMessage() {}
 
 func (x *ImportTenantRequest_Content) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[14]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1034,7 +1296,7 @@ func (x *ImportTenantRequest_Content) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportTenantRequest_Content.ProtoReflect.Descriptor instead.
 func (*ImportTenantRequest_Content) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{8, 1}
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{10, 1}
 }
 
 func (x *ImportTenantRequest_Content) GetLeases() []*TenantLeaseRecord {
@@ -1061,7 +1323,7 @@ type ImportTenantRequest_Finish struct {
 
 func (x *ImportTenantRequest_Finish) Reset() {
 	*x = ImportTenantRequest_Finish{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[15]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1073,7 +1335,7 @@ func (x *ImportTenantRequest_Finish) String() string {
 func (*ImportTenantRequest_Finish) ProtoMessage() {}
 
 func (x *ImportTenantRequest_Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[15]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1086,7 +1348,7 @@ func (x *ImportTenantRequest_Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportTenantRequest_Finish.ProtoReflect.Descriptor instead.
 func (*ImportTenantRequest_Finish) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{8, 2}
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{10, 2}
 }
 
 func (x *ImportTenantRequest_Finish) GetKeyCount() int64 {
@@ -1103,6 +1365,58 @@ func (x *ImportTenantRequest_Finish) GetLeaseCount() int64 {
 	return 0
 }
 
+type ImportTenantRequest_Users struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Users         []*TenantBinding       `protobuf:"bytes,1,rep,name=users,proto3" json:"users,omitempty"` // only their principals, passwords and roles count
+	Roles         []*TenantRole          `protobuf:"bytes,2,rep,name=roles,proto3" json:"roles,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportTenantRequest_Users) Reset() {
+	*x = ImportTenantRequest_Users{}
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportTenantRequest_Users) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportTenantRequest_Users) ProtoMessage() {}
+
+func (x *ImportTenantRequest_Users) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportTenantRequest_Users.ProtoReflect.Descriptor instead.
+func (*ImportTenantRequest_Users) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{10, 3}
+}
+
+func (x *ImportTenantRequest_Users) GetUsers() []*TenantBinding {
+	if x != nil {
+		return x.Users
+	}
+	return nil
+}
+
+func (x *ImportTenantRequest_Users) GetRoles() []*TenantRole {
+	if x != nil {
+		return x.Roles
+	}
+	return nil
+}
+
 var File_kvorum_v1_tenant_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_tenant_proto_rawDesc = "" +
@@ -1112,7 +1426,28 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\tmax_bytes\x18\x01 \x01(\x03R\bmaxBytes\x12*\n" +
 	"\x11max_history_bytes\x18\x02 \x01(\x03R\x0fmaxHistoryBytes\x12\x1d\n" +
 	"\n" +
-	"max_leases\x18\x03 \x01(\x03R\tmaxLeases\"\xc7\x04\n" +
+	"max_leases\x18\x03 \x01(\x03R\tmaxLeases\"\xa1\x01\n" +
+	"\n" +
+	"TenantPort\x12\x12\n" +
+	"\x04port\x18\x01 \x01(\tR\x04port\x12 \n" +
+	"\tclient_ca\x18\x02 \x01(\tH\x00R\bclientCa\x88\x01\x01\x126\n" +
+	"\x14requires_certificate\x18\x03 \x01(\bH\x01R\x13requiresCertificate\x88\x01\x01B\f\n" +
+	"\n" +
+	"_client_caB\x17\n" +
+	"\x15_requires_certificate\"\xc9\x02\n" +
+	"\x13TenantBindingChange\x12\x1c\n" +
+	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12 \n" +
+	"\tread_only\x18\x02 \x01(\bH\x00R\breadOnly\x88\x01\x01\x12=\n" +
+	"\bpassword\x18\x03 \x01(\v2!.kvorum.v1.TenantBinding.PasswordR\bpassword\x12\x1f\n" +
+	"\vpresent_key\x18\x04 \x01(\fR\n" +
+	"presentKey\x12)\n" +
+	"\x10removes_password\x18\x05 \x01(\bR\x0fremovesPassword\x12\x1c\n" +
+	"\ais_root\x18\x06 \x01(\bH\x01R\x06isRoot\x88\x01\x01\x12/\n" +
+	"\x13accepts_certificate\x18\a \x01(\bR\x12acceptsCertificateB\f\n" +
+	"\n" +
+	"_read_onlyB\n" +
+	"\n" +
+	"\b_is_root\"\xf7\x05\n" +
 	"\n" +
 	"TenantInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
@@ -1129,21 +1464,32 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\vlease_count\x18\v \x01(\x03R\n" +
 	"leaseCount\x12(\n" +
 	"\x10memory_at_limits\x18\x14 \x01(\x03R\x0ememoryAtLimits\x12$\n" +
-	"\x0edisk_at_limits\x18\x15 \x01(\x03R\fdiskAtLimits\x1ag\n" +
+	"\x0edisk_at_limits\x18\x15 \x01(\x03R\fdiskAtLimits\x12)\n" +
+	"\x04port\x18\f \x01(\v2\x15.kvorum.v1.TenantPortR\x04port\x1a\xeb\x01\n" +
 	"\aBinding\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x1b\n" +
 	"\tread_only\x18\x02 \x01(\bR\breadOnly\x12!\n" +
-	"\fhas_password\x18\x03 \x01(\bR\vhasPassword\"\xe2\x01\n" +
+	"\fhas_password\x18\x03 \x01(\bR\vhasPassword\x12\x1d\n" +
+	"\n" +
+	"only_roles\x18\x04 \x01(\bR\tonlyRoles\x12\x14\n" +
+	"\x05roles\x18\x05 \x03(\tR\x05roles\x12\x19\n" +
+	"\bis_local\x18\x06 \x01(\bR\aisLocal\x12\x12\n" +
+	"\x04salt\x18\a \x01(\fR\x04salt\x12\x1e\n" +
+	"\n" +
+	"iterations\x18\b \x01(\x05R\n" +
+	"iterations\"\xc7\x02\n" +
 	"\x13CreateTenantRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12/\n" +
 	"\x06limits\x18\x03 \x01(\v2\x17.kvorum.v1.TenantLimitsR\x06limits\x124\n" +
 	"\bbindings\x18\x04 \x03(\v2\x18.kvorum.v1.TenantBindingR\bbindings\x121\n" +
-	"\aoptions\x18\x05 \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\"x\n" +
+	"\aoptions\x18\x05 \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\x12)\n" +
+	"\x04port\x18\x06 \x01(\v2\x15.kvorum.v1.TenantPortR\x04port\x128\n" +
+	"\achanges\x18\a \x03(\v2\x1e.kvorum.v1.TenantBindingChangeR\achanges\"x\n" +
 	"\x14CreateTenantResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12-\n" +
-	"\x06tenant\x18\x02 \x01(\v2\x15.kvorum.v1.TenantInfoR\x06tenant\"\xf1\x01\n" +
+	"\x06tenant\x18\x02 \x01(\v2\x15.kvorum.v1.TenantInfoR\x06tenant\"\xd6\x02\n" +
 	"\x12AlterTenantRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
@@ -1151,7 +1497,9 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\x06limits\x18\x03 \x01(\v2\x17.kvorum.v1.TenantLimitsR\x06limits\x12,\n" +
 	"\x04bind\x18\x04 \x03(\v2\x18.kvorum.v1.TenantBindingR\x04bind\x12\x16\n" +
 	"\x06unbind\x18\x05 \x03(\tR\x06unbind\x121\n" +
-	"\aoptions\x18\x06 \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\"w\n" +
+	"\aoptions\x18\x06 \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\x12)\n" +
+	"\x04port\x18\a \x01(\v2\x15.kvorum.v1.TenantPortR\x04port\x128\n" +
+	"\achanges\x18\b \x03(\v2\x1e.kvorum.v1.TenantBindingChangeR\achanges\"w\n" +
 	"\x13AlterTenantResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12-\n" +
 	"\x06tenant\x18\x02 \x01(\v2\x15.kvorum.v1.TenantInfoR\x06tenant\"{\n" +
@@ -1161,7 +1509,7 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x121\n" +
 	"\aoptions\x18\x03 \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\"I\n" +
 	"\x14DeleteTenantResponse\x121\n" +
-	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\"\xd5\x04\n" +
+	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\"\xf7\x05\n" +
 	"\x13ImportTenantRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
@@ -1170,7 +1518,8 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\x05begin\x18\x04 \x01(\v2$.kvorum.v1.ImportTenantRequest.BeginH\x00R\x05begin\x12B\n" +
 	"\acontent\x18\x05 \x01(\v2&.kvorum.v1.ImportTenantRequest.ContentH\x00R\acontent\x12?\n" +
 	"\x06finish\x18\x06 \x01(\v2%.kvorum.v1.ImportTenantRequest.FinishH\x00R\x06finish\x121\n" +
-	"\aoptions\x18\a \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\x1a=\n" +
+	"\aoptions\x18\a \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\x12:\n" +
+	"\x05users\x18\b \x01(\v2$.kvorum.v1.ImportTenantRequest.UsersR\x05users\x1a=\n" +
 	"\x05Begin\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x03R\brevision\x12\x18\n" +
 	"\areplace\x18\x02 \x01(\bR\areplace\x1ai\n" +
@@ -1180,16 +1529,21 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\x06Finish\x12\x1b\n" +
 	"\tkey_count\x18\x01 \x01(\x03R\bkeyCount\x12\x1f\n" +
 	"\vlease_count\x18\x02 \x01(\x03R\n" +
-	"leaseCountB\x06\n" +
+	"leaseCount\x1ad\n" +
+	"\x05Users\x12.\n" +
+	"\x05users\x18\x01 \x03(\v2\x18.kvorum.v1.TenantBindingR\x05users\x12+\n" +
+	"\x05roles\x18\x02 \x03(\v2\x15.kvorum.v1.TenantRoleR\x05rolesB\x06\n" +
 	"\x04step\"e\n" +
 	"\x14ImportTenantResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12\x1a\n" +
-	"\brevision\x18\x02 \x01(\x03R\brevision\"y\n" +
+	"\brevision\x18\x02 \x01(\x03R\brevision\"\x98\x01\n" +
 	"\x12ListTenantsRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x120\n" +
-	"\aoptions\x18\x03 \x01(\v2\x16.kvorum.v1.ReadOptionsR\aoptions\"y\n" +
+	"\aoptions\x18\x03 \x01(\v2\x16.kvorum.v1.ReadOptionsR\aoptions\x12\x1d\n" +
+	"\n" +
+	"with_salts\x18\x04 \x01(\bR\twithSalts\"y\n" +
 	"\x13ListTenantsResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12/\n" +
 	"\atenants\x18\x02 \x03(\v2\x15.kvorum.v1.TenantInfoR\atenants2\xe4\x03\n" +
@@ -1213,73 +1567,87 @@ func file_kvorum_v1_tenant_proto_rawDescGZIP() []byte {
 	return file_kvorum_v1_tenant_proto_rawDescData
 }
 
-var file_kvorum_v1_tenant_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_kvorum_v1_tenant_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_kvorum_v1_tenant_proto_goTypes = []any{
 	(*TenantLimits)(nil),                // 0: kvorum.v1.TenantLimits
-	(*TenantInfo)(nil),                  // 1: kvorum.v1.TenantInfo
-	(*CreateTenantRequest)(nil),         // 2: kvorum.v1.CreateTenantRequest
-	(*CreateTenantResponse)(nil),        // 3: kvorum.v1.CreateTenantResponse
-	(*AlterTenantRequest)(nil),          // 4: kvorum.v1.AlterTenantRequest
-	(*AlterTenantResponse)(nil),         // 5: kvorum.v1.AlterTenantResponse
-	(*DeleteTenantRequest)(nil),         // 6: kvorum.v1.DeleteTenantRequest
-	(*DeleteTenantResponse)(nil),        // 7: kvorum.v1.DeleteTenantResponse
-	(*ImportTenantRequest)(nil),         // 8: kvorum.v1.ImportTenantRequest
-	(*ImportTenantResponse)(nil),        // 9: kvorum.v1.ImportTenantResponse
-	(*ListTenantsRequest)(nil),          // 10: kvorum.v1.ListTenantsRequest
-	(*ListTenantsResponse)(nil),         // 11: kvorum.v1.ListTenantsResponse
-	(*TenantInfo_Binding)(nil),          // 12: kvorum.v1.TenantInfo.Binding
-	(*ImportTenantRequest_Begin)(nil),   // 13: kvorum.v1.ImportTenantRequest.Begin
-	(*ImportTenantRequest_Content)(nil), // 14: kvorum.v1.ImportTenantRequest.Content
-	(*ImportTenantRequest_Finish)(nil),  // 15: kvorum.v1.ImportTenantRequest.Finish
-	(TenantState)(0),                    // 16: kvorum.v1.TenantState
-	(*TenantBinding)(nil),               // 17: kvorum.v1.TenantBinding
-	(*WriteOptions)(nil),                // 18: kvorum.v1.WriteOptions
-	(*ResponseHeader)(nil),              // 19: kvorum.v1.ResponseHeader
-	(*ReadOptions)(nil),                 // 20: kvorum.v1.ReadOptions
-	(*TenantLeaseRecord)(nil),           // 21: kvorum.v1.TenantLeaseRecord
-	(*TenantKey)(nil),                   // 22: kvorum.v1.TenantKey
+	(*TenantPort)(nil),                  // 1: kvorum.v1.TenantPort
+	(*TenantBindingChange)(nil),         // 2: kvorum.v1.TenantBindingChange
+	(*TenantInfo)(nil),                  // 3: kvorum.v1.TenantInfo
+	(*CreateTenantRequest)(nil),         // 4: kvorum.v1.CreateTenantRequest
+	(*CreateTenantResponse)(nil),        // 5: kvorum.v1.CreateTenantResponse
+	(*AlterTenantRequest)(nil),          // 6: kvorum.v1.AlterTenantRequest
+	(*AlterTenantResponse)(nil),         // 7: kvorum.v1.AlterTenantResponse
+	(*DeleteTenantRequest)(nil),         // 8: kvorum.v1.DeleteTenantRequest
+	(*DeleteTenantResponse)(nil),        // 9: kvorum.v1.DeleteTenantResponse
+	(*ImportTenantRequest)(nil),         // 10: kvorum.v1.ImportTenantRequest
+	(*ImportTenantResponse)(nil),        // 11: kvorum.v1.ImportTenantResponse
+	(*ListTenantsRequest)(nil),          // 12: kvorum.v1.ListTenantsRequest
+	(*ListTenantsResponse)(nil),         // 13: kvorum.v1.ListTenantsResponse
+	(*TenantInfo_Binding)(nil),          // 14: kvorum.v1.TenantInfo.Binding
+	(*ImportTenantRequest_Begin)(nil),   // 15: kvorum.v1.ImportTenantRequest.Begin
+	(*ImportTenantRequest_Content)(nil), // 16: kvorum.v1.ImportTenantRequest.Content
+	(*ImportTenantRequest_Finish)(nil),  // 17: kvorum.v1.ImportTenantRequest.Finish
+	(*ImportTenantRequest_Users)(nil),   // 18: kvorum.v1.ImportTenantRequest.Users
+	(*TenantBinding_Password)(nil),      // 19: kvorum.v1.TenantBinding.Password
+	(TenantState)(0),                    // 20: kvorum.v1.TenantState
+	(*TenantBinding)(nil),               // 21: kvorum.v1.TenantBinding
+	(*WriteOptions)(nil),                // 22: kvorum.v1.WriteOptions
+	(*ResponseHeader)(nil),              // 23: kvorum.v1.ResponseHeader
+	(*ReadOptions)(nil),                 // 24: kvorum.v1.ReadOptions
+	(*TenantLeaseRecord)(nil),           // 25: kvorum.v1.TenantLeaseRecord
+	(*TenantKey)(nil),                   // 26: kvorum.v1.TenantKey
+	(*TenantRole)(nil),                  // 27: kvorum.v1.TenantRole
 }
 var file_kvorum_v1_tenant_proto_depIdxs = []int32{
-	16, // 0: kvorum.v1.TenantInfo.state:type_name -> kvorum.v1.TenantState
-	0,  // 1: kvorum.v1.TenantInfo.limits:type_name -> kvorum.v1.TenantLimits
-	12, // 2: kvorum.v1.TenantInfo.bindings:type_name -> kvorum.v1.TenantInfo.Binding
-	0,  // 3: kvorum.v1.CreateTenantRequest.limits:type_name -> kvorum.v1.TenantLimits
-	17, // 4: kvorum.v1.CreateTenantRequest.bindings:type_name -> kvorum.v1.TenantBinding
-	18, // 5: kvorum.v1.CreateTenantRequest.options:type_name -> kvorum.v1.WriteOptions
-	19, // 6: kvorum.v1.CreateTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
-	1,  // 7: kvorum.v1.CreateTenantResponse.tenant:type_name -> kvorum.v1.TenantInfo
-	0,  // 8: kvorum.v1.AlterTenantRequest.limits:type_name -> kvorum.v1.TenantLimits
-	17, // 9: kvorum.v1.AlterTenantRequest.bind:type_name -> kvorum.v1.TenantBinding
-	18, // 10: kvorum.v1.AlterTenantRequest.options:type_name -> kvorum.v1.WriteOptions
-	19, // 11: kvorum.v1.AlterTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
-	1,  // 12: kvorum.v1.AlterTenantResponse.tenant:type_name -> kvorum.v1.TenantInfo
-	18, // 13: kvorum.v1.DeleteTenantRequest.options:type_name -> kvorum.v1.WriteOptions
-	19, // 14: kvorum.v1.DeleteTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
-	13, // 15: kvorum.v1.ImportTenantRequest.begin:type_name -> kvorum.v1.ImportTenantRequest.Begin
-	14, // 16: kvorum.v1.ImportTenantRequest.content:type_name -> kvorum.v1.ImportTenantRequest.Content
-	15, // 17: kvorum.v1.ImportTenantRequest.finish:type_name -> kvorum.v1.ImportTenantRequest.Finish
-	18, // 18: kvorum.v1.ImportTenantRequest.options:type_name -> kvorum.v1.WriteOptions
-	19, // 19: kvorum.v1.ImportTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
-	20, // 20: kvorum.v1.ListTenantsRequest.options:type_name -> kvorum.v1.ReadOptions
-	19, // 21: kvorum.v1.ListTenantsResponse.header:type_name -> kvorum.v1.ResponseHeader
-	1,  // 22: kvorum.v1.ListTenantsResponse.tenants:type_name -> kvorum.v1.TenantInfo
-	21, // 23: kvorum.v1.ImportTenantRequest.Content.leases:type_name -> kvorum.v1.TenantLeaseRecord
-	22, // 24: kvorum.v1.ImportTenantRequest.Content.keys:type_name -> kvorum.v1.TenantKey
-	2,  // 25: kvorum.v1.TenantService.CreateTenant:input_type -> kvorum.v1.CreateTenantRequest
-	4,  // 26: kvorum.v1.TenantService.AlterTenant:input_type -> kvorum.v1.AlterTenantRequest
-	6,  // 27: kvorum.v1.TenantService.DeleteTenant:input_type -> kvorum.v1.DeleteTenantRequest
-	8,  // 28: kvorum.v1.TenantService.ImportTenant:input_type -> kvorum.v1.ImportTenantRequest
-	10, // 29: kvorum.v1.TenantService.ListTenants:input_type -> kvorum.v1.ListTenantsRequest
-	3,  // 30: kvorum.v1.TenantService.CreateTenant:output_type -> kvorum.v1.CreateTenantResponse
-	5,  // 31: kvorum.v1.TenantService.AlterTenant:output_type -> kvorum.v1.AlterTenantResponse
-	7,  // 32: kvorum.v1.TenantService.DeleteTenant:output_type -> kvorum.v1.DeleteTenantResponse
-	9,  // 33: kvorum.v1.TenantService.ImportTenant:output_type -> kvorum.v1.ImportTenantResponse
-	11, // 34: kvorum.v1.TenantService.ListTenants:output_type -> kvorum.v1.ListTenantsResponse
-	30, // [30:35] is the sub-list for method output_type
-	25, // [25:30] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	19, // 0: kvorum.v1.TenantBindingChange.password:type_name -> kvorum.v1.TenantBinding.Password
+	20, // 1: kvorum.v1.TenantInfo.state:type_name -> kvorum.v1.TenantState
+	0,  // 2: kvorum.v1.TenantInfo.limits:type_name -> kvorum.v1.TenantLimits
+	14, // 3: kvorum.v1.TenantInfo.bindings:type_name -> kvorum.v1.TenantInfo.Binding
+	1,  // 4: kvorum.v1.TenantInfo.port:type_name -> kvorum.v1.TenantPort
+	0,  // 5: kvorum.v1.CreateTenantRequest.limits:type_name -> kvorum.v1.TenantLimits
+	21, // 6: kvorum.v1.CreateTenantRequest.bindings:type_name -> kvorum.v1.TenantBinding
+	22, // 7: kvorum.v1.CreateTenantRequest.options:type_name -> kvorum.v1.WriteOptions
+	1,  // 8: kvorum.v1.CreateTenantRequest.port:type_name -> kvorum.v1.TenantPort
+	2,  // 9: kvorum.v1.CreateTenantRequest.changes:type_name -> kvorum.v1.TenantBindingChange
+	23, // 10: kvorum.v1.CreateTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	3,  // 11: kvorum.v1.CreateTenantResponse.tenant:type_name -> kvorum.v1.TenantInfo
+	0,  // 12: kvorum.v1.AlterTenantRequest.limits:type_name -> kvorum.v1.TenantLimits
+	21, // 13: kvorum.v1.AlterTenantRequest.bind:type_name -> kvorum.v1.TenantBinding
+	22, // 14: kvorum.v1.AlterTenantRequest.options:type_name -> kvorum.v1.WriteOptions
+	1,  // 15: kvorum.v1.AlterTenantRequest.port:type_name -> kvorum.v1.TenantPort
+	2,  // 16: kvorum.v1.AlterTenantRequest.changes:type_name -> kvorum.v1.TenantBindingChange
+	23, // 17: kvorum.v1.AlterTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	3,  // 18: kvorum.v1.AlterTenantResponse.tenant:type_name -> kvorum.v1.TenantInfo
+	22, // 19: kvorum.v1.DeleteTenantRequest.options:type_name -> kvorum.v1.WriteOptions
+	23, // 20: kvorum.v1.DeleteTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	15, // 21: kvorum.v1.ImportTenantRequest.begin:type_name -> kvorum.v1.ImportTenantRequest.Begin
+	16, // 22: kvorum.v1.ImportTenantRequest.content:type_name -> kvorum.v1.ImportTenantRequest.Content
+	17, // 23: kvorum.v1.ImportTenantRequest.finish:type_name -> kvorum.v1.ImportTenantRequest.Finish
+	22, // 24: kvorum.v1.ImportTenantRequest.options:type_name -> kvorum.v1.WriteOptions
+	18, // 25: kvorum.v1.ImportTenantRequest.users:type_name -> kvorum.v1.ImportTenantRequest.Users
+	23, // 26: kvorum.v1.ImportTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	24, // 27: kvorum.v1.ListTenantsRequest.options:type_name -> kvorum.v1.ReadOptions
+	23, // 28: kvorum.v1.ListTenantsResponse.header:type_name -> kvorum.v1.ResponseHeader
+	3,  // 29: kvorum.v1.ListTenantsResponse.tenants:type_name -> kvorum.v1.TenantInfo
+	25, // 30: kvorum.v1.ImportTenantRequest.Content.leases:type_name -> kvorum.v1.TenantLeaseRecord
+	26, // 31: kvorum.v1.ImportTenantRequest.Content.keys:type_name -> kvorum.v1.TenantKey
+	21, // 32: kvorum.v1.ImportTenantRequest.Users.users:type_name -> kvorum.v1.TenantBinding
+	27, // 33: kvorum.v1.ImportTenantRequest.Users.roles:type_name -> kvorum.v1.TenantRole
+	4,  // 34: kvorum.v1.TenantService.CreateTenant:input_type -> kvorum.v1.CreateTenantRequest
+	6,  // 35: kvorum.v1.TenantService.AlterTenant:input_type -> kvorum.v1.AlterTenantRequest
+	8,  // 36: kvorum.v1.TenantService.DeleteTenant:input_type -> kvorum.v1.DeleteTenantRequest
+	10, // 37: kvorum.v1.TenantService.ImportTenant:input_type -> kvorum.v1.ImportTenantRequest
+	12, // 38: kvorum.v1.TenantService.ListTenants:input_type -> kvorum.v1.ListTenantsRequest
+	5,  // 39: kvorum.v1.TenantService.CreateTenant:output_type -> kvorum.v1.CreateTenantResponse
+	7,  // 40: kvorum.v1.TenantService.AlterTenant:output_type -> kvorum.v1.AlterTenantResponse
+	9,  // 41: kvorum.v1.TenantService.DeleteTenant:output_type -> kvorum.v1.DeleteTenantResponse
+	11, // 42: kvorum.v1.TenantService.ImportTenant:output_type -> kvorum.v1.ImportTenantResponse
+	13, // 43: kvorum.v1.TenantService.ListTenants:output_type -> kvorum.v1.ListTenantsResponse
+	39, // [39:44] is the sub-list for method output_type
+	34, // [34:39] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_tenant_proto_init() }
@@ -1291,7 +1659,9 @@ func file_kvorum_v1_tenant_proto_init() {
 	file_kvorum_v1_common_proto_init()
 	file_kvorum_v1_record_proto_init()
 	file_kvorum_v1_retry_proto_init()
-	file_kvorum_v1_tenant_proto_msgTypes[8].OneofWrappers = []any{
+	file_kvorum_v1_tenant_proto_msgTypes[1].OneofWrappers = []any{}
+	file_kvorum_v1_tenant_proto_msgTypes[2].OneofWrappers = []any{}
+	file_kvorum_v1_tenant_proto_msgTypes[10].OneofWrappers = []any{
 		(*ImportTenantRequest_Begin_)(nil),
 		(*ImportTenantRequest_Content_)(nil),
 		(*ImportTenantRequest_Finish_)(nil),
@@ -1302,7 +1672,7 @@ func file_kvorum_v1_tenant_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_tenant_proto_rawDesc), len(file_kvorum_v1_tenant_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   16,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

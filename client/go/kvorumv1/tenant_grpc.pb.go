@@ -33,9 +33,10 @@ const (
 // needs metadata.version 11, and a cluster without Kafka. A call for an unknown tenant fails with
 // RESOURCE_NOT_FOUND.
 type TenantServiceClient interface {
-	// Fails with DUPLICATE_RESOURCE if the name is taken, or the principal has another tenant.
+	// Fails with DUPLICATE_RESOURCE if the name or the port is taken, or the principal has another
+	// tenant.
 	CreateTenant(ctx context.Context, in *CreateTenantRequest, opts ...grpc.CallOption) (*CreateTenantResponse, error)
-	// Changes limits and bindings.
+	// Changes limits, the port and bindings.
 	AlterTenant(ctx context.Context, in *AlterTenantRequest, opts ...grpc.CallOption) (*AlterTenantResponse, error)
 	// Ends all access at once, and frees the name and the principals. The leader then removes the
 	// content in slices.
@@ -111,9 +112,10 @@ func (c *tenantServiceClient) ListTenants(ctx context.Context, in *ListTenantsRe
 // needs metadata.version 11, and a cluster without Kafka. A call for an unknown tenant fails with
 // RESOURCE_NOT_FOUND.
 type TenantServiceServer interface {
-	// Fails with DUPLICATE_RESOURCE if the name is taken, or the principal has another tenant.
+	// Fails with DUPLICATE_RESOURCE if the name or the port is taken, or the principal has another
+	// tenant.
 	CreateTenant(context.Context, *CreateTenantRequest) (*CreateTenantResponse, error)
-	// Changes limits and bindings.
+	// Changes limits, the port and bindings.
 	AlterTenant(context.Context, *AlterTenantRequest) (*AlterTenantResponse, error)
 	// Ends all access at once, and frees the name and the principals. The leader then removes the
 	// content in slices.

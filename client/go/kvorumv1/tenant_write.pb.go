@@ -38,6 +38,22 @@ const (
 	TenantError_TENANT_ERROR_TOO_MANY_COMPARED_KEYS TenantError = 12
 	TenantError_TENANT_ERROR_LEASE_FULL             TenantError = 13
 	TenantError_TENANT_ERROR_TOO_MANY_LEASES        TenantError = 14
+	TenantError_TENANT_ERROR_STALE_LOGIN            TenantError = 15
+	TenantError_TENANT_ERROR_SHARED_PORT            TenantError = 16
+	TenantError_TENANT_ERROR_TOO_MANY_USERS         TenantError = 17
+	TenantError_TENANT_ERROR_CONTROLLER_OPEN        TenantError = 18
+	TenantError_TENANT_ERROR_INVALID_AUTH_CHANGE    TenantError = 19
+	TenantError_TENANT_ERROR_ROOT_USER_MISSING      TenantError = 20
+	TenantError_TENANT_ERROR_ROOT_ROLE_MISSING      TenantError = 21
+	TenantError_TENANT_ERROR_USER_EMPTY             TenantError = 22
+	TenantError_TENANT_ERROR_USER_EXISTS            TenantError = 23
+	TenantError_TENANT_ERROR_USER_NOT_FOUND         TenantError = 24
+	TenantError_TENANT_ERROR_ROLE_EMPTY             TenantError = 25
+	TenantError_TENANT_ERROR_ROLE_EXISTS            TenantError = 26
+	TenantError_TENANT_ERROR_ROLE_NOT_FOUND         TenantError = 27
+	TenantError_TENANT_ERROR_ROLE_NOT_GRANTED       TenantError = 28
+	TenantError_TENANT_ERROR_PERMISSION_NOT_GIVEN   TenantError = 29
+	TenantError_TENANT_ERROR_PERMISSION_NOT_GRANTED TenantError = 30
 )
 
 // Enum value maps for TenantError.
@@ -58,6 +74,22 @@ var (
 		12: "TENANT_ERROR_TOO_MANY_COMPARED_KEYS",
 		13: "TENANT_ERROR_LEASE_FULL",
 		14: "TENANT_ERROR_TOO_MANY_LEASES",
+		15: "TENANT_ERROR_STALE_LOGIN",
+		16: "TENANT_ERROR_SHARED_PORT",
+		17: "TENANT_ERROR_TOO_MANY_USERS",
+		18: "TENANT_ERROR_CONTROLLER_OPEN",
+		19: "TENANT_ERROR_INVALID_AUTH_CHANGE",
+		20: "TENANT_ERROR_ROOT_USER_MISSING",
+		21: "TENANT_ERROR_ROOT_ROLE_MISSING",
+		22: "TENANT_ERROR_USER_EMPTY",
+		23: "TENANT_ERROR_USER_EXISTS",
+		24: "TENANT_ERROR_USER_NOT_FOUND",
+		25: "TENANT_ERROR_ROLE_EMPTY",
+		26: "TENANT_ERROR_ROLE_EXISTS",
+		27: "TENANT_ERROR_ROLE_NOT_FOUND",
+		28: "TENANT_ERROR_ROLE_NOT_GRANTED",
+		29: "TENANT_ERROR_PERMISSION_NOT_GIVEN",
+		30: "TENANT_ERROR_PERMISSION_NOT_GRANTED",
 	}
 	TenantError_value = map[string]int32{
 		"TENANT_ERROR_NONE":                   0,
@@ -75,6 +107,22 @@ var (
 		"TENANT_ERROR_TOO_MANY_COMPARED_KEYS": 12,
 		"TENANT_ERROR_LEASE_FULL":             13,
 		"TENANT_ERROR_TOO_MANY_LEASES":        14,
+		"TENANT_ERROR_STALE_LOGIN":            15,
+		"TENANT_ERROR_SHARED_PORT":            16,
+		"TENANT_ERROR_TOO_MANY_USERS":         17,
+		"TENANT_ERROR_CONTROLLER_OPEN":        18,
+		"TENANT_ERROR_INVALID_AUTH_CHANGE":    19,
+		"TENANT_ERROR_ROOT_USER_MISSING":      20,
+		"TENANT_ERROR_ROOT_ROLE_MISSING":      21,
+		"TENANT_ERROR_USER_EMPTY":             22,
+		"TENANT_ERROR_USER_EXISTS":            23,
+		"TENANT_ERROR_USER_NOT_FOUND":         24,
+		"TENANT_ERROR_ROLE_EMPTY":             25,
+		"TENANT_ERROR_ROLE_EXISTS":            26,
+		"TENANT_ERROR_ROLE_NOT_FOUND":         27,
+		"TENANT_ERROR_ROLE_NOT_GRANTED":       28,
+		"TENANT_ERROR_PERMISSION_NOT_GIVEN":   29,
+		"TENANT_ERROR_PERMISSION_NOT_GRANTED": 30,
 	}
 )
 
@@ -163,6 +211,82 @@ func (TenantTransaction_Comparison_Field) EnumDescriptor() ([]byte, []int) {
 	return file_kvorum_v1_tenant_write_proto_rawDescGZIP(), []int{0, 0, 0}
 }
 
+type TenantAuthChange_Kind int32
+
+const (
+	TenantAuthChange_KIND_UNSPECIFIED       TenantAuthChange_Kind = 0
+	TenantAuthChange_KIND_ENABLE            TenantAuthChange_Kind = 1
+	TenantAuthChange_KIND_DISABLE           TenantAuthChange_Kind = 2
+	TenantAuthChange_KIND_ADD_USER          TenantAuthChange_Kind = 3
+	TenantAuthChange_KIND_DELETE_USER       TenantAuthChange_Kind = 4
+	TenantAuthChange_KIND_SET_PASSWORD      TenantAuthChange_Kind = 5
+	TenantAuthChange_KIND_GRANT_ROLE        TenantAuthChange_Kind = 6
+	TenantAuthChange_KIND_REVOKE_ROLE       TenantAuthChange_Kind = 7
+	TenantAuthChange_KIND_ADD_ROLE          TenantAuthChange_Kind = 8
+	TenantAuthChange_KIND_DELETE_ROLE       TenantAuthChange_Kind = 9
+	TenantAuthChange_KIND_GRANT_PERMISSION  TenantAuthChange_Kind = 10
+	TenantAuthChange_KIND_REVOKE_PERMISSION TenantAuthChange_Kind = 11
+)
+
+// Enum value maps for TenantAuthChange_Kind.
+var (
+	TenantAuthChange_Kind_name = map[int32]string{
+		0:  "KIND_UNSPECIFIED",
+		1:  "KIND_ENABLE",
+		2:  "KIND_DISABLE",
+		3:  "KIND_ADD_USER",
+		4:  "KIND_DELETE_USER",
+		5:  "KIND_SET_PASSWORD",
+		6:  "KIND_GRANT_ROLE",
+		7:  "KIND_REVOKE_ROLE",
+		8:  "KIND_ADD_ROLE",
+		9:  "KIND_DELETE_ROLE",
+		10: "KIND_GRANT_PERMISSION",
+		11: "KIND_REVOKE_PERMISSION",
+	}
+	TenantAuthChange_Kind_value = map[string]int32{
+		"KIND_UNSPECIFIED":       0,
+		"KIND_ENABLE":            1,
+		"KIND_DISABLE":           2,
+		"KIND_ADD_USER":          3,
+		"KIND_DELETE_USER":       4,
+		"KIND_SET_PASSWORD":      5,
+		"KIND_GRANT_ROLE":        6,
+		"KIND_REVOKE_ROLE":       7,
+		"KIND_ADD_ROLE":          8,
+		"KIND_DELETE_ROLE":       9,
+		"KIND_GRANT_PERMISSION":  10,
+		"KIND_REVOKE_PERMISSION": 11,
+	}
+)
+
+func (x TenantAuthChange_Kind) Enum() *TenantAuthChange_Kind {
+	p := new(TenantAuthChange_Kind)
+	*p = x
+	return p
+}
+
+func (x TenantAuthChange_Kind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (TenantAuthChange_Kind) Descriptor() protoreflect.EnumDescriptor {
+	return file_kvorum_v1_tenant_write_proto_enumTypes[2].Descriptor()
+}
+
+func (TenantAuthChange_Kind) Type() protoreflect.EnumType {
+	return &file_kvorum_v1_tenant_write_proto_enumTypes[2]
+}
+
+func (x TenantAuthChange_Kind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use TenantAuthChange_Kind.Descriptor instead.
+func (TenantAuthChange_Kind) EnumDescriptor() ([]byte, []int) {
+	return file_kvorum_v1_tenant_write_proto_rawDescGZIP(), []int{1, 0}
+}
+
 type TenantTransaction struct {
 	state         protoimpl.MessageState          `protogen:"open.v1"`
 	Comparisons   []*TenantTransaction_Comparison `protobuf:"bytes,1,rep,name=comparisons,proto3" json:"comparisons,omitempty"`
@@ -223,6 +347,136 @@ func (x *TenantTransaction) GetFailure() []*TenantTransaction_Operation {
 	return nil
 }
 
+// One change through etcd's Auth service.
+type TenantAuthChange struct {
+	state         protoimpl.MessageState  `protogen:"open.v1"`
+	Kind          TenantAuthChange_Kind   `protobuf:"varint,1,opt,name=kind,proto3,enum=kvorum.v1.TenantAuthChange_Kind" json:"kind,omitempty"`
+	User          string                  `protobuf:"bytes,2,opt,name=user,proto3" json:"user,omitempty"` // without "User:"
+	Role          string                  `protobuf:"bytes,3,opt,name=role,proto3" json:"role,omitempty"`
+	Password      *TenantBinding_Password `protobuf:"bytes,4,opt,name=password,proto3" json:"password,omitempty"`
+	SameVersion   uint64                  `protobuf:"fixed64,5,opt,name=same_version,json=sameVersion,proto3" json:"same_version,omitempty"` // the version of a stored password that equals the new one, or 0
+	Permission    *TenantRole_Permission  `protobuf:"bytes,6,opt,name=permission,proto3" json:"permission,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantAuthChange) Reset() {
+	*x = TenantAuthChange{}
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantAuthChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantAuthChange) ProtoMessage() {}
+
+func (x *TenantAuthChange) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantAuthChange.ProtoReflect.Descriptor instead.
+func (*TenantAuthChange) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_tenant_write_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *TenantAuthChange) GetKind() TenantAuthChange_Kind {
+	if x != nil {
+		return x.Kind
+	}
+	return TenantAuthChange_KIND_UNSPECIFIED
+}
+
+func (x *TenantAuthChange) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *TenantAuthChange) GetRole() string {
+	if x != nil {
+		return x.Role
+	}
+	return ""
+}
+
+func (x *TenantAuthChange) GetPassword() *TenantBinding_Password {
+	if x != nil {
+		return x.Password
+	}
+	return nil
+}
+
+func (x *TenantAuthChange) GetSameVersion() uint64 {
+	if x != nil {
+		return x.SameVersion
+	}
+	return 0
+}
+
+func (x *TenantAuthChange) GetPermission() *TenantRole_Permission {
+	if x != nil {
+		return x.Permission
+	}
+	return nil
+}
+
+// The ranges that a transaction compares or returns, in any of its branches.
+type TenantReads struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Ranges        []*TenantReads_Range   `protobuf:"bytes,1,rep,name=ranges,proto3" json:"ranges,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantReads) Reset() {
+	*x = TenantReads{}
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantReads) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantReads) ProtoMessage() {}
+
+func (x *TenantReads) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantReads.ProtoReflect.Descriptor instead.
+func (*TenantReads) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_tenant_write_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *TenantReads) GetRanges() []*TenantReads_Range {
+	if x != nil {
+		return x.Ranges
+	}
+	return nil
+}
+
 type TenantWrite struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	TenantId  uint64                 `protobuf:"fixed64,1,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
@@ -234,14 +488,17 @@ type TenantWrite struct {
 	//	*TenantWrite_Grant
 	//	*TenantWrite_RevokeLease
 	//	*TenantWrite_Member
-	Command       isTenantWrite_Command `protobuf_oneof:"command"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	//	*TenantWrite_Auth
+	Command         isTenantWrite_Command `protobuf_oneof:"command"`
+	PasswordVersion uint64                `protobuf:"fixed64,9,opt,name=password_version,json=passwordVersion,proto3" json:"password_version,omitempty"` // of the password behind the call's token; 0 without a token
+	Reads           *TenantReads          `protobuf:"bytes,10,opt,name=reads,proto3" json:"reads,omitempty"`                                             // if absent, a transaction needs the permission to read all keys
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *TenantWrite) Reset() {
 	*x = TenantWrite{}
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[1]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -253,7 +510,7 @@ func (x *TenantWrite) String() string {
 func (*TenantWrite) ProtoMessage() {}
 
 func (x *TenantWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[1]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -266,7 +523,7 @@ func (x *TenantWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantWrite.ProtoReflect.Descriptor instead.
 func (*TenantWrite) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_write_proto_rawDescGZIP(), []int{1}
+	return file_kvorum_v1_tenant_write_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *TenantWrite) GetTenantId() uint64 {
@@ -335,6 +592,29 @@ func (x *TenantWrite) GetMember() *EtcdMemberRecord {
 	return nil
 }
 
+func (x *TenantWrite) GetAuth() *TenantAuthChange {
+	if x != nil {
+		if x, ok := x.Command.(*TenantWrite_Auth); ok {
+			return x.Auth
+		}
+	}
+	return nil
+}
+
+func (x *TenantWrite) GetPasswordVersion() uint64 {
+	if x != nil {
+		return x.PasswordVersion
+	}
+	return 0
+}
+
+func (x *TenantWrite) GetReads() *TenantReads {
+	if x != nil {
+		return x.Reads
+	}
+	return nil
+}
+
 type isTenantWrite_Command interface {
 	isTenantWrite_Command()
 }
@@ -359,6 +639,10 @@ type TenantWrite_Member struct {
 	Member *EtcdMemberRecord `protobuf:"bytes,7,opt,name=member,proto3,oneof"` // the sender's own; it has no tenant
 }
 
+type TenantWrite_Auth struct {
+	Auth *TenantAuthChange `protobuf:"bytes,8,opt,name=auth,proto3,oneof"`
+}
+
 func (*TenantWrite_Transaction) isTenantWrite_Command() {}
 
 func (*TenantWrite_CompactRevision) isTenantWrite_Command() {}
@@ -368,6 +652,8 @@ func (*TenantWrite_Grant) isTenantWrite_Command() {}
 func (*TenantWrite_RevokeLease) isTenantWrite_Command() {}
 
 func (*TenantWrite_Member) isTenantWrite_Command() {}
+
+func (*TenantWrite_Auth) isTenantWrite_Command() {}
 
 type TenantWriteResult struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -379,7 +665,7 @@ type TenantWriteResult struct {
 
 func (x *TenantWriteResult) Reset() {
 	*x = TenantWriteResult{}
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[2]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -391,7 +677,7 @@ func (x *TenantWriteResult) String() string {
 func (*TenantWriteResult) ProtoMessage() {}
 
 func (x *TenantWriteResult) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[2]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -404,7 +690,7 @@ func (x *TenantWriteResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantWriteResult.ProtoReflect.Descriptor instead.
 func (*TenantWriteResult) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_write_proto_rawDescGZIP(), []int{2}
+	return file_kvorum_v1_tenant_write_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *TenantWriteResult) GetError() TenantError {
@@ -423,18 +709,19 @@ func (x *TenantWriteResult) GetOutcome() *TenantOutcome {
 
 // Renews a tenant's lease, or asks for its remaining time.
 type LeaseQuery struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	TenantId      uint64                 `protobuf:"fixed64,1,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
-	Principal     string                 `protobuf:"bytes,2,opt,name=principal,proto3" json:"principal,omitempty"`
-	LeaseId       int64                  `protobuf:"varint,3,opt,name=lease_id,json=leaseId,proto3" json:"lease_id,omitempty"`
-	Renews        bool                   `protobuf:"varint,4,opt,name=renews,proto3" json:"renews,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	TenantId        uint64                 `protobuf:"fixed64,1,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
+	Principal       string                 `protobuf:"bytes,2,opt,name=principal,proto3" json:"principal,omitempty"`
+	LeaseId         int64                  `protobuf:"varint,3,opt,name=lease_id,json=leaseId,proto3" json:"lease_id,omitempty"`
+	Renews          bool                   `protobuf:"varint,4,opt,name=renews,proto3" json:"renews,omitempty"`
+	PasswordVersion uint64                 `protobuf:"fixed64,5,opt,name=password_version,json=passwordVersion,proto3" json:"password_version,omitempty"` // as in TenantWrite
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *LeaseQuery) Reset() {
 	*x = LeaseQuery{}
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[3]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -446,7 +733,7 @@ func (x *LeaseQuery) String() string {
 func (*LeaseQuery) ProtoMessage() {}
 
 func (x *LeaseQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[3]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -459,7 +746,7 @@ func (x *LeaseQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseQuery.ProtoReflect.Descriptor instead.
 func (*LeaseQuery) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_write_proto_rawDescGZIP(), []int{3}
+	return file_kvorum_v1_tenant_write_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *LeaseQuery) GetTenantId() uint64 {
@@ -490,6 +777,13 @@ func (x *LeaseQuery) GetRenews() bool {
 	return false
 }
 
+func (x *LeaseQuery) GetPasswordVersion() uint64 {
+	if x != nil {
+		return x.PasswordVersion
+	}
+	return 0
+}
+
 type LeaseAnswer struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	Error            TenantError            `protobuf:"varint,1,opt,name=error,proto3,enum=kvorum.v1.TenantError" json:"error,omitempty"`
@@ -501,7 +795,7 @@ type LeaseAnswer struct {
 
 func (x *LeaseAnswer) Reset() {
 	*x = LeaseAnswer{}
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[4]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -513,7 +807,7 @@ func (x *LeaseAnswer) String() string {
 func (*LeaseAnswer) ProtoMessage() {}
 
 func (x *LeaseAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[4]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -526,7 +820,7 @@ func (x *LeaseAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseAnswer.ProtoReflect.Descriptor instead.
 func (*LeaseAnswer) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_write_proto_rawDescGZIP(), []int{4}
+	return file_kvorum_v1_tenant_write_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *LeaseAnswer) GetError() TenantError {
@@ -568,7 +862,7 @@ type TenantTransaction_Comparison struct {
 
 func (x *TenantTransaction_Comparison) Reset() {
 	*x = TenantTransaction_Comparison{}
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[5]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -580,7 +874,7 @@ func (x *TenantTransaction_Comparison) String() string {
 func (*TenantTransaction_Comparison) ProtoMessage() {}
 
 func (x *TenantTransaction_Comparison) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[5]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -665,7 +959,7 @@ type TenantTransaction_Put struct {
 
 func (x *TenantTransaction_Put) Reset() {
 	*x = TenantTransaction_Put{}
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[6]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -677,7 +971,7 @@ func (x *TenantTransaction_Put) String() string {
 func (*TenantTransaction_Put) ProtoMessage() {}
 
 func (x *TenantTransaction_Put) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[6]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -738,7 +1032,7 @@ type TenantTransaction_Deletion struct {
 
 func (x *TenantTransaction_Deletion) Reset() {
 	*x = TenantTransaction_Deletion{}
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[7]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -750,7 +1044,7 @@ func (x *TenantTransaction_Deletion) String() string {
 func (*TenantTransaction_Deletion) ProtoMessage() {}
 
 func (x *TenantTransaction_Deletion) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[7]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -795,7 +1089,7 @@ type TenantTransaction_Operation struct {
 
 func (x *TenantTransaction_Operation) Reset() {
 	*x = TenantTransaction_Operation{}
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[8]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -807,7 +1101,7 @@ func (x *TenantTransaction_Operation) String() string {
 func (*TenantTransaction_Operation) ProtoMessage() {}
 
 func (x *TenantTransaction_Operation) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[8]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -894,6 +1188,58 @@ func (*TenantTransaction_Operation_ReadRevision) isTenantTransaction_Operation_O
 
 func (*TenantTransaction_Operation_Transaction) isTenantTransaction_Operation_Operation() {}
 
+type TenantReads_Range struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	RangeEnd      []byte                 `protobuf:"bytes,2,opt,name=range_end,json=rangeEnd,proto3" json:"range_end,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantReads_Range) Reset() {
+	*x = TenantReads_Range{}
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantReads_Range) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantReads_Range) ProtoMessage() {}
+
+func (x *TenantReads_Range) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantReads_Range.ProtoReflect.Descriptor instead.
+func (*TenantReads_Range) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_tenant_write_proto_rawDescGZIP(), []int{2, 0}
+}
+
+func (x *TenantReads_Range) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *TenantReads_Range) GetRangeEnd() []byte {
+	if x != nil {
+		return x.RangeEnd
+	}
+	return nil
+}
+
 var File_kvorum_v1_tenant_write_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_tenant_write_proto_rawDesc = "" +
@@ -937,7 +1283,35 @@ const file_kvorum_v1_tenant_write_proto_rawDesc = "" +
 	"\bdeletion\x18\x02 \x01(\v2%.kvorum.v1.TenantTransaction.DeletionH\x00R\bdeletion\x12%\n" +
 	"\rread_revision\x18\x03 \x01(\x03H\x00R\freadRevision\x12@\n" +
 	"\vtransaction\x18\x04 \x01(\v2\x1c.kvorum.v1.TenantTransactionH\x00R\vtransactionB\v\n" +
-	"\toperation\"\xd4\x02\n" +
+	"\toperation\"\xa1\x04\n" +
+	"\x10TenantAuthChange\x124\n" +
+	"\x04kind\x18\x01 \x01(\x0e2 .kvorum.v1.TenantAuthChange.KindR\x04kind\x12\x12\n" +
+	"\x04user\x18\x02 \x01(\tR\x04user\x12\x12\n" +
+	"\x04role\x18\x03 \x01(\tR\x04role\x12=\n" +
+	"\bpassword\x18\x04 \x01(\v2!.kvorum.v1.TenantBinding.PasswordR\bpassword\x12!\n" +
+	"\fsame_version\x18\x05 \x01(\x06R\vsameVersion\x12@\n" +
+	"\n" +
+	"permission\x18\x06 \x01(\v2 .kvorum.v1.TenantRole.PermissionR\n" +
+	"permission\"\x8a\x02\n" +
+	"\x04Kind\x12\x14\n" +
+	"\x10KIND_UNSPECIFIED\x10\x00\x12\x0f\n" +
+	"\vKIND_ENABLE\x10\x01\x12\x10\n" +
+	"\fKIND_DISABLE\x10\x02\x12\x11\n" +
+	"\rKIND_ADD_USER\x10\x03\x12\x14\n" +
+	"\x10KIND_DELETE_USER\x10\x04\x12\x15\n" +
+	"\x11KIND_SET_PASSWORD\x10\x05\x12\x13\n" +
+	"\x0fKIND_GRANT_ROLE\x10\x06\x12\x14\n" +
+	"\x10KIND_REVOKE_ROLE\x10\a\x12\x11\n" +
+	"\rKIND_ADD_ROLE\x10\b\x12\x14\n" +
+	"\x10KIND_DELETE_ROLE\x10\t\x12\x19\n" +
+	"\x15KIND_GRANT_PERMISSION\x10\n" +
+	"\x12\x1a\n" +
+	"\x16KIND_REVOKE_PERMISSION\x10\v\"{\n" +
+	"\vTenantReads\x124\n" +
+	"\x06ranges\x18\x01 \x03(\v2\x1c.kvorum.v1.TenantReads.RangeR\x06ranges\x1a6\n" +
+	"\x05Range\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1b\n" +
+	"\trange_end\x18\x02 \x01(\fR\brangeEnd\"\xe0\x03\n" +
 	"\vTenantWrite\x12\x1b\n" +
 	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12@\n" +
@@ -945,22 +1319,27 @@ const file_kvorum_v1_tenant_write_proto_rawDesc = "" +
 	"\x10compact_revision\x18\x04 \x01(\x03H\x00R\x0fcompactRevision\x124\n" +
 	"\x05grant\x18\x05 \x01(\v2\x1c.kvorum.v1.TenantLeaseRecordH\x00R\x05grant\x12#\n" +
 	"\frevoke_lease\x18\x06 \x01(\x03H\x00R\vrevokeLease\x125\n" +
-	"\x06member\x18\a \x01(\v2\x1b.kvorum.v1.EtcdMemberRecordH\x00R\x06memberB\t\n" +
+	"\x06member\x18\a \x01(\v2\x1b.kvorum.v1.EtcdMemberRecordH\x00R\x06member\x121\n" +
+	"\x04auth\x18\b \x01(\v2\x1b.kvorum.v1.TenantAuthChangeH\x00R\x04auth\x12)\n" +
+	"\x10password_version\x18\t \x01(\x06R\x0fpasswordVersion\x12,\n" +
+	"\x05reads\x18\n" +
+	" \x01(\v2\x16.kvorum.v1.TenantReadsR\x05readsB\t\n" +
 	"\acommand\"u\n" +
 	"\x11TenantWriteResult\x12,\n" +
 	"\x05error\x18\x01 \x01(\x0e2\x16.kvorum.v1.TenantErrorR\x05error\x122\n" +
-	"\aoutcome\x18\x02 \x01(\v2\x18.kvorum.v1.TenantOutcomeR\aoutcome\"z\n" +
+	"\aoutcome\x18\x02 \x01(\v2\x18.kvorum.v1.TenantOutcomeR\aoutcome\"\xa5\x01\n" +
 	"\n" +
 	"LeaseQuery\x12\x1b\n" +
 	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12\x19\n" +
 	"\blease_id\x18\x03 \x01(\x03R\aleaseId\x12\x16\n" +
-	"\x06renews\x18\x04 \x01(\bR\x06renews\"\x89\x01\n" +
+	"\x06renews\x18\x04 \x01(\bR\x06renews\x12)\n" +
+	"\x10password_version\x18\x05 \x01(\x06R\x0fpasswordVersion\"\x89\x01\n" +
 	"\vLeaseAnswer\x12,\n" +
 	"\x05error\x18\x01 \x01(\x0e2\x16.kvorum.v1.TenantErrorR\x05error\x12+\n" +
 	"\x11remaining_seconds\x18\x02 \x01(\x03R\x10remainingSeconds\x12\x1f\n" +
 	"\vttl_seconds\x18\x03 \x01(\x03R\n" +
-	"ttlSeconds*\xdc\x03\n" +
+	"ttlSeconds*\xf4\a\n" +
 	"\vTenantError\x12\x15\n" +
 	"\x11TENANT_ERROR_NONE\x10\x00\x12\x1c\n" +
 	"\x18TENANT_ERROR_NOT_SERVING\x10\x01\x12\x17\n" +
@@ -977,7 +1356,23 @@ const file_kvorum_v1_tenant_write_proto_rawDesc = "" +
 	"\x1dTENANT_ERROR_TOO_MANY_CHANGES\x10\v\x12'\n" +
 	"#TENANT_ERROR_TOO_MANY_COMPARED_KEYS\x10\f\x12\x1b\n" +
 	"\x17TENANT_ERROR_LEASE_FULL\x10\r\x12 \n" +
-	"\x1cTENANT_ERROR_TOO_MANY_LEASES\x10\x0eBB\n" +
+	"\x1cTENANT_ERROR_TOO_MANY_LEASES\x10\x0e\x12\x1c\n" +
+	"\x18TENANT_ERROR_STALE_LOGIN\x10\x0f\x12\x1c\n" +
+	"\x18TENANT_ERROR_SHARED_PORT\x10\x10\x12\x1f\n" +
+	"\x1bTENANT_ERROR_TOO_MANY_USERS\x10\x11\x12 \n" +
+	"\x1cTENANT_ERROR_CONTROLLER_OPEN\x10\x12\x12$\n" +
+	" TENANT_ERROR_INVALID_AUTH_CHANGE\x10\x13\x12\"\n" +
+	"\x1eTENANT_ERROR_ROOT_USER_MISSING\x10\x14\x12\"\n" +
+	"\x1eTENANT_ERROR_ROOT_ROLE_MISSING\x10\x15\x12\x1b\n" +
+	"\x17TENANT_ERROR_USER_EMPTY\x10\x16\x12\x1c\n" +
+	"\x18TENANT_ERROR_USER_EXISTS\x10\x17\x12\x1f\n" +
+	"\x1bTENANT_ERROR_USER_NOT_FOUND\x10\x18\x12\x1b\n" +
+	"\x17TENANT_ERROR_ROLE_EMPTY\x10\x19\x12\x1c\n" +
+	"\x18TENANT_ERROR_ROLE_EXISTS\x10\x1a\x12\x1f\n" +
+	"\x1bTENANT_ERROR_ROLE_NOT_FOUND\x10\x1b\x12!\n" +
+	"\x1dTENANT_ERROR_ROLE_NOT_GRANTED\x10\x1c\x12%\n" +
+	"!TENANT_ERROR_PERMISSION_NOT_GIVEN\x10\x1d\x12'\n" +
+	"#TENANT_ERROR_PERMISSION_NOT_GRANTED\x10\x1eBB\n" +
 	"\tkvorum.v1B\x15TenantWriteOuterClassZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
 var (
@@ -992,43 +1387,55 @@ func file_kvorum_v1_tenant_write_proto_rawDescGZIP() []byte {
 	return file_kvorum_v1_tenant_write_proto_rawDescData
 }
 
-var file_kvorum_v1_tenant_write_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_kvorum_v1_tenant_write_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_kvorum_v1_tenant_write_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_kvorum_v1_tenant_write_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_kvorum_v1_tenant_write_proto_goTypes = []any{
 	(TenantError)(0),                        // 0: kvorum.v1.TenantError
 	(TenantTransaction_Comparison_Field)(0), // 1: kvorum.v1.TenantTransaction.Comparison.Field
-	(*TenantTransaction)(nil),               // 2: kvorum.v1.TenantTransaction
-	(*TenantWrite)(nil),                     // 3: kvorum.v1.TenantWrite
-	(*TenantWriteResult)(nil),               // 4: kvorum.v1.TenantWriteResult
-	(*LeaseQuery)(nil),                      // 5: kvorum.v1.LeaseQuery
-	(*LeaseAnswer)(nil),                     // 6: kvorum.v1.LeaseAnswer
-	(*TenantTransaction_Comparison)(nil),    // 7: kvorum.v1.TenantTransaction.Comparison
-	(*TenantTransaction_Put)(nil),           // 8: kvorum.v1.TenantTransaction.Put
-	(*TenantTransaction_Deletion)(nil),      // 9: kvorum.v1.TenantTransaction.Deletion
-	(*TenantTransaction_Operation)(nil),     // 10: kvorum.v1.TenantTransaction.Operation
-	(*TenantLeaseRecord)(nil),               // 11: kvorum.v1.TenantLeaseRecord
-	(*EtcdMemberRecord)(nil),                // 12: kvorum.v1.EtcdMemberRecord
-	(*TenantOutcome)(nil),                   // 13: kvorum.v1.TenantOutcome
+	(TenantAuthChange_Kind)(0),              // 2: kvorum.v1.TenantAuthChange.Kind
+	(*TenantTransaction)(nil),               // 3: kvorum.v1.TenantTransaction
+	(*TenantAuthChange)(nil),                // 4: kvorum.v1.TenantAuthChange
+	(*TenantReads)(nil),                     // 5: kvorum.v1.TenantReads
+	(*TenantWrite)(nil),                     // 6: kvorum.v1.TenantWrite
+	(*TenantWriteResult)(nil),               // 7: kvorum.v1.TenantWriteResult
+	(*LeaseQuery)(nil),                      // 8: kvorum.v1.LeaseQuery
+	(*LeaseAnswer)(nil),                     // 9: kvorum.v1.LeaseAnswer
+	(*TenantTransaction_Comparison)(nil),    // 10: kvorum.v1.TenantTransaction.Comparison
+	(*TenantTransaction_Put)(nil),           // 11: kvorum.v1.TenantTransaction.Put
+	(*TenantTransaction_Deletion)(nil),      // 12: kvorum.v1.TenantTransaction.Deletion
+	(*TenantTransaction_Operation)(nil),     // 13: kvorum.v1.TenantTransaction.Operation
+	(*TenantReads_Range)(nil),               // 14: kvorum.v1.TenantReads.Range
+	(*TenantBinding_Password)(nil),          // 15: kvorum.v1.TenantBinding.Password
+	(*TenantRole_Permission)(nil),           // 16: kvorum.v1.TenantRole.Permission
+	(*TenantLeaseRecord)(nil),               // 17: kvorum.v1.TenantLeaseRecord
+	(*EtcdMemberRecord)(nil),                // 18: kvorum.v1.EtcdMemberRecord
+	(*TenantOutcome)(nil),                   // 19: kvorum.v1.TenantOutcome
 }
 var file_kvorum_v1_tenant_write_proto_depIdxs = []int32{
-	7,  // 0: kvorum.v1.TenantTransaction.comparisons:type_name -> kvorum.v1.TenantTransaction.Comparison
-	10, // 1: kvorum.v1.TenantTransaction.success:type_name -> kvorum.v1.TenantTransaction.Operation
-	10, // 2: kvorum.v1.TenantTransaction.failure:type_name -> kvorum.v1.TenantTransaction.Operation
-	2,  // 3: kvorum.v1.TenantWrite.transaction:type_name -> kvorum.v1.TenantTransaction
-	11, // 4: kvorum.v1.TenantWrite.grant:type_name -> kvorum.v1.TenantLeaseRecord
-	12, // 5: kvorum.v1.TenantWrite.member:type_name -> kvorum.v1.EtcdMemberRecord
-	0,  // 6: kvorum.v1.TenantWriteResult.error:type_name -> kvorum.v1.TenantError
-	13, // 7: kvorum.v1.TenantWriteResult.outcome:type_name -> kvorum.v1.TenantOutcome
-	0,  // 8: kvorum.v1.LeaseAnswer.error:type_name -> kvorum.v1.TenantError
-	1,  // 9: kvorum.v1.TenantTransaction.Comparison.field:type_name -> kvorum.v1.TenantTransaction.Comparison.Field
-	8,  // 10: kvorum.v1.TenantTransaction.Operation.put:type_name -> kvorum.v1.TenantTransaction.Put
-	9,  // 11: kvorum.v1.TenantTransaction.Operation.deletion:type_name -> kvorum.v1.TenantTransaction.Deletion
-	2,  // 12: kvorum.v1.TenantTransaction.Operation.transaction:type_name -> kvorum.v1.TenantTransaction
-	13, // [13:13] is the sub-list for method output_type
-	13, // [13:13] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	10, // 0: kvorum.v1.TenantTransaction.comparisons:type_name -> kvorum.v1.TenantTransaction.Comparison
+	13, // 1: kvorum.v1.TenantTransaction.success:type_name -> kvorum.v1.TenantTransaction.Operation
+	13, // 2: kvorum.v1.TenantTransaction.failure:type_name -> kvorum.v1.TenantTransaction.Operation
+	2,  // 3: kvorum.v1.TenantAuthChange.kind:type_name -> kvorum.v1.TenantAuthChange.Kind
+	15, // 4: kvorum.v1.TenantAuthChange.password:type_name -> kvorum.v1.TenantBinding.Password
+	16, // 5: kvorum.v1.TenantAuthChange.permission:type_name -> kvorum.v1.TenantRole.Permission
+	14, // 6: kvorum.v1.TenantReads.ranges:type_name -> kvorum.v1.TenantReads.Range
+	3,  // 7: kvorum.v1.TenantWrite.transaction:type_name -> kvorum.v1.TenantTransaction
+	17, // 8: kvorum.v1.TenantWrite.grant:type_name -> kvorum.v1.TenantLeaseRecord
+	18, // 9: kvorum.v1.TenantWrite.member:type_name -> kvorum.v1.EtcdMemberRecord
+	4,  // 10: kvorum.v1.TenantWrite.auth:type_name -> kvorum.v1.TenantAuthChange
+	5,  // 11: kvorum.v1.TenantWrite.reads:type_name -> kvorum.v1.TenantReads
+	0,  // 12: kvorum.v1.TenantWriteResult.error:type_name -> kvorum.v1.TenantError
+	19, // 13: kvorum.v1.TenantWriteResult.outcome:type_name -> kvorum.v1.TenantOutcome
+	0,  // 14: kvorum.v1.LeaseAnswer.error:type_name -> kvorum.v1.TenantError
+	1,  // 15: kvorum.v1.TenantTransaction.Comparison.field:type_name -> kvorum.v1.TenantTransaction.Comparison.Field
+	11, // 16: kvorum.v1.TenantTransaction.Operation.put:type_name -> kvorum.v1.TenantTransaction.Put
+	12, // 17: kvorum.v1.TenantTransaction.Operation.deletion:type_name -> kvorum.v1.TenantTransaction.Deletion
+	3,  // 18: kvorum.v1.TenantTransaction.Operation.transaction:type_name -> kvorum.v1.TenantTransaction
+	19, // [19:19] is the sub-list for method output_type
+	19, // [19:19] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_tenant_write_proto_init() }
@@ -1037,14 +1444,15 @@ func file_kvorum_v1_tenant_write_proto_init() {
 		return
 	}
 	file_kvorum_v1_record_proto_init()
-	file_kvorum_v1_tenant_write_proto_msgTypes[1].OneofWrappers = []any{
+	file_kvorum_v1_tenant_write_proto_msgTypes[3].OneofWrappers = []any{
 		(*TenantWrite_Transaction)(nil),
 		(*TenantWrite_CompactRevision)(nil),
 		(*TenantWrite_Grant)(nil),
 		(*TenantWrite_RevokeLease)(nil),
 		(*TenantWrite_Member)(nil),
+		(*TenantWrite_Auth)(nil),
 	}
-	file_kvorum_v1_tenant_write_proto_msgTypes[8].OneofWrappers = []any{
+	file_kvorum_v1_tenant_write_proto_msgTypes[10].OneofWrappers = []any{
 		(*TenantTransaction_Operation_Put)(nil),
 		(*TenantTransaction_Operation_Deletion)(nil),
 		(*TenantTransaction_Operation_ReadRevision)(nil),
@@ -1055,8 +1463,8 @@ func file_kvorum_v1_tenant_write_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_tenant_write_proto_rawDesc), len(file_kvorum_v1_tenant_write_proto_rawDesc)),
-			NumEnums:      2,
-			NumMessages:   9,
+			NumEnums:      3,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
