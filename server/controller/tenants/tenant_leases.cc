@@ -33,11 +33,16 @@ v1::LeaseAnswer TenantLeases::Answer(TimePoint now, const v1::LeaseQuery& query,
                                      bool& is_committed) {
   const auto check_access = [&](const MetadataImage& image) {
     return tenants::CheckAccess(image.acls(), image.tenants().Find(query.tenant_id()), generation_,
-                                query.principal(), query.renews());
+                                query.principal(), query.renews(), query.password_version());
   };
   const tenants::Tenant* tenant = plan_.latest()->tenants().Find(query.tenant_id());
   v1::LeaseAnswer answer;
   answer.set_error(check_access(*plan_.latest()));
+  if (answer.error() == v1::TENANT_ERROR_NONE && query.renews() &&
+      !tenants::CoversLease(tenant->users->Find(query.principal())->writes, tenant->keyspace,
+                            query.lease_id())) {
+    answer.set_error(v1::TENANT_ERROR_DENIED);
+  }
   const tenants::Lease* lease = nullptr;
   if (answer.error() == v1::TENANT_ERROR_NONE) {
     lease = tenant->FindLiveLease(query.lease_id());

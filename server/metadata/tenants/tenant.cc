@@ -9,12 +9,7 @@
 namespace kvorum::tenants {
 
 const v1::TenantBinding* Tenant::FindBinding(std::string_view principal) const {
-  for (const v1::TenantBinding& binding : settings->bindings()) {
-    if (binding.principal() == principal) {
-      return &binding;
-    }
-  }
-  return nullptr;
+  return tenants::FindBinding(*settings, principal);
 }
 
 v1::TenantRevisionRecord OpenRevision::NextSlice(int32_t slice) const {

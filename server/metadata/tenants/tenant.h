@@ -7,6 +7,7 @@
 
 #include "kvorum/v1/record.pb.h"
 #include "server/metadata/tenants/keyspace.h"
+#include "server/metadata/tenants/users.h"
 
 namespace kvorum::tenants {
 
@@ -30,6 +31,7 @@ struct Tenant {
   uint64_t settings_hash = 0;
   Keyspace keyspace;                 // has only complete revisions
   std::optional<OpenRevision> open;  // while it is set, no other record changes the keyspace
+  std::shared_ptr<const Users> users = nullptr;  // of `settings`
 
   uint64_t id() const { return settings->id(); }
   // After a restore or a recovery, a tenant serves only once its revision has jumped.

@@ -1,10 +1,9 @@
 #include "server/metadata/tenants/tenant_writes.h"
 
 #include <algorithm>
-#include <string>
+#include <optional>
 #include <utility>
 
-#include "server/metadata/acls/caller.h"
 #include "server/metadata/record_visit.h"
 #include "server/metadata/tenants/work.h"
 
@@ -62,16 +61,6 @@ WriteDecision DecideMember(const TenantsImage& image, const v1::EtcdMemberRecord
 
 }  // namespace
 
-v1::TenantError CheckAccess(const AclsImage& acls, const Tenant* tenant, uint64_t generation,
-                            std::string_view principal, bool writes) {
-  const v1::TenantBinding* binding = tenant == nullptr ? nullptr : tenant->FindBinding(principal);
-  if (binding == nullptr || (writes && binding->read_only()) ||
-      (!acls.block_states.empty() && acls.IsBlocked(Caller{.principal = binding->principal()}))) {
-    return v1::TENANT_ERROR_DENIED;
-  }
-  return tenant->Serves(generation) ? v1::TENANT_ERROR_NONE : v1::TENANT_ERROR_NOT_SERVING;
-}
-
 v1::TenantError CheckRevision(const Keyspace& keyspace, Revision revision) {
   if (revision > keyspace.revision()) {
     return v1::TENANT_ERROR_FUTURE_REVISION;
@@ -114,10 +103,13 @@ WriteDecision DecideWrite(const MetadataImage& image, uint64_t generation, const
     return DecideMember(image.tenants(), write.member());
   }
   const Tenant* tenant = image.tenants().Find(write.tenant_id());
-  if (const v1::TenantError error =
-          CheckAccess(image.acls(), tenant, generation, write.principal(), /*writes=*/true);
+  if (const v1::TenantError error = CheckAccess(image.acls(), tenant, generation, write.principal(),
+                                                /*writes=*/true, write.password_version());
       error != v1::TENANT_ERROR_NONE) {
     return {error};
+  }
+  if (!IsPermitted(*tenant->users->Find(write.principal()), tenant->keyspace, write)) {
+    return {v1::TENANT_ERROR_DENIED};
   }
   switch (write.command_case()) {
     case v1::TenantWrite::kTransaction:

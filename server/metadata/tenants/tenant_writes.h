@@ -2,11 +2,11 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <string_view>
 
 #include "kvorum/v1/record.pb.h"
 #include "kvorum/v1/tenant_write.pb.h"
 #include "server/metadata/metadata_image.h"
+#include "server/metadata/tenants/permissions.h"
 #include "server/metadata/tenants/tenant.h"
 
 namespace kvorum::tenants {
@@ -39,10 +39,6 @@ struct WriteDecision {
 
   bool has_record() const { return record.record_case() != v1::MetadataRecord::RECORD_NOT_SET; }
 };
-
-// Returns why `principal` cannot use the tenant, or no error. `tenant` can be null.
-v1::TenantError CheckAccess(const AclsImage& acls, const Tenant* tenant, uint64_t generation,
-                            std::string_view principal, bool writes);
 
 // Decides `write` on the leader's image. REQUIRES: its tenant has no open revision.
 WriteDecision DecideWrite(const MetadataImage& image, uint64_t generation, const WriteRules& rules,

@@ -109,6 +109,7 @@ void TenantsImage::Replay(const v1::TenantRecord& record, Offset offset) {
   settings->clear_compacted();
   settings->clear_trimmed();
   settings->clear_change();
+  applied_changes += tenants::WorkOfSettings(record);
   ChangeTenant(record.id(), offset, [&](Tenant& tenant) {
     if (tenant.settings != nullptr) {
       Index(*tenant.settings, /*is_added=*/false);
@@ -117,6 +118,7 @@ void TenantsImage::Replay(const v1::TenantRecord& record, Offset offset) {
     settings_hash -= tenant.settings_hash;
     tenant.settings_hash = EntityHash(v1::MetadataRecord::kTenant, *settings);
     settings_hash += tenant.settings_hash;
+    tenant.users = std::make_shared<const tenants::Users>(settings);
     tenant.settings = std::move(settings);
     if (record.state() != v1::TENANT_STATE_SERVING ||
         record.revision() != tenant.keyspace.revision()) {

@@ -1,0 +1,27 @@
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "kvorum/v1/tenant_write.pb.h"
+#include "server/metadata/acls/acls_image.h"
+#include "server/metadata/tenants/tenant.h"
+
+// The checks of a tenant's permissions, which the members and the leader share.
+namespace kvorum::tenants {
+
+bool IsBlockedPrincipal(const AclsImage& acls, std::string_view principal);
+
+// Returns why `principal` cannot use the tenant, or no error. `tenant` can be null.
+// `password_version` is that of the call's token, and 0 is not checked.
+v1::TenantError CheckAccess(const AclsImage& acls, const Tenant* tenant, uint64_t generation,
+                            std::string_view principal, bool writes, uint64_t password_version = 0);
+
+bool CoversReads(const KeySet& permitted, const v1::TenantReads& reads);
+// Returns true if the lease does not exist, or `permitted` has all its keys.
+bool CoversLease(const KeySet& permitted, const Keyspace& keyspace, LeaseId lease);
+
+// Returns true if the user's roles allow `write`. As in etcd, both branches of a transaction count.
+bool IsPermitted(const User& user, const Keyspace& keyspace, const v1::TenantWrite& write);
+
+}  // namespace kvorum::tenants
