@@ -71,6 +71,9 @@ struct CommandPolicy {
   // The defaults and bounds of configs from a Kafka controller's file. Null if there is no file.
   std::shared_ptr<const std::map<std::string, std::string, std::less<>>> static_configs = nullptr;
   Duration max_lease = std::chrono::seconds(30);
+  // The range from which tenants can have ports. Both are 0 if there is none.
+  int32_t first_tenant_port = 0;
+  int32_t last_tenant_port = 0;
   // If set, it fails for a change of broker configs that this controller cannot apply to itself.
   std::function<absl::Status(const ConfigsImage& before, const ConfigsImage& after)>
       check_own_configs = nullptr;

@@ -8,6 +8,7 @@
 #include "server/base/errors.h"
 #include "server/base/overloaded.h"
 #include "server/metadata/configs/config_keys.h"
+#include "server/metadata/tenants/tenant.h"
 
 namespace kvorum {
 namespace {
@@ -32,6 +33,10 @@ bool NeedsTenantIsolationLevel(const v1::MetadataRecord& record) {
       return record.tenant_revision().remaining() > 0;
     case v1::MetadataRecord::kTenantCompaction:
       return record.tenant_compaction().max_drops() > 0;
+    case v1::MetadataRecord::kTenant:
+      return tenants::HasOwnAccess(record.tenant());
+    case v1::MetadataRecord::kEtcdMember:
+      return record.etcd_member().has_port_offset();
     default:
       return false;
   }
@@ -46,8 +51,16 @@ int32_t LevelOfConfigs(const ConfigsImage& configs) {
   return kMinMetadataLevel;
 }
 
-int32_t LevelOfTenants(const TenantsImage& tenants) {
-  return tenants.HasUnfinishedSlices() ? kTenantIsolationLevel : LevelOfFirst(tenants);
+int32_t LevelOfTenants(const TenantsImage& all) {
+  for (const auto& [id, tenant] : all.by_id) {
+    if (tenants::HasOwnAccess(*tenant->settings)) {
+      return kTenantIsolationLevel;
+    }
+  }
+  if (all.HasUnfinishedSlices()) {
+    return kTenantIsolationLevel;
+  }
+  return all.by_id.empty() ? kMinMetadataLevel : int32_t{kTenantsLevel};
 }
 
 }  // namespace
@@ -85,7 +98,7 @@ int32_t MetadataLevelInUse(const MetadataImage& image) {
       // A downgrade drops the longest time to live.
       [](const SessionsImage& /*sessions*/) { return int32_t{kMinMetadataLevel}; },
       [](const ConfigsImage& configs) { return LevelOfConfigs(configs); },
-      [](const TenantsImage& tenants) { return LevelOfTenants(tenants); },
+      [](const TenantsImage& all) { return LevelOfTenants(all); },
   };
   return std::apply([&](const auto&... images) { return std::max({level_of(*images)...}); },
                     image.images());

@@ -29,6 +29,9 @@ v1::EtcdMemberRecord EtcdMemberOf(const NodeConfig& config) {
   v1::EtcdMemberRecord member;
   member.set_node_id(config.raft.self.node_id.value());
   member.set_url(config.etcd_url);
+  if (config.etcd_port_offset.has_value()) {
+    member.set_port_offset(*config.etcd_port_offset);
+  }
   return member;
 }
 

@@ -52,6 +52,7 @@ struct NodeConfig {
   std::optional<raft::PeerAddress> kafka_endpoint;  // the advertised Kafka listener, if it has one
   std::string etcd_url = {};                        // the advertised etcd listener, if it has one
   bool is_exposed = false;  // untrusted callers can read this node's data (metadata rule N8)
+  std::optional<int32_t> etcd_port_offset = {};  // set if it can open the ports of tenants
   PromotionConfig promotion;
   controller::ControllerConfig controller;
   SnapshotConfig snapshots;

@@ -6,6 +6,7 @@
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/controller/tenants/tenant_duty.h"
+#include "server/metadata/tenants/tenant_ports.h"
 
 namespace kvorum {
 namespace {
@@ -211,8 +212,7 @@ void WriteForwarder::MaybeRegister(Now now) {
       !ports_.serving_state.has_caught_up()) {
     return;
   }
-  const std::string* url = tenants.member_urls.Find(member_.node_id());
-  if (url == nullptr ? !member_.url().empty() : *url != member_.url()) {
+  if (kvorum::tenants::FindMemberChange(tenants, member_).has_value()) {
     next_registration_ = now.now + ForwardedWrite::kTimeout;
     std::vector<ForwardedWrite> writes(1);
     *writes[0].write.mutable_member() = member_;

@@ -91,7 +91,7 @@ absl::Status Access::ExplainDenial(bool is_anonymous) const {
         "User:ANONYMOUS`, or name another principal");
   }
   // Clients log in when they get the first of these.
-  return ToStatus(is_anonymous && view.tenants->password_count > 0 ? Error::kUserEmpty
+  return ToStatus(is_anonymous && view.tenants->shared_password_count > 0 ? Error::kUserEmpty
                                                                    : Error::kPermissionDenied);
 }
 

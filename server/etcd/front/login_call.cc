@@ -31,7 +31,7 @@ class LoginCall final : public FrontCall {
   }
 
   void CheckPassword() {
-    if (context().member.view.tenants->password_count == 0) {
+    if (context().member.view.tenants->shared_password_count == 0) {
       Finish(ToStatus(Error::kAuthNotEnabled));
       return;
     }

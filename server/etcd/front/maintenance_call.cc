@@ -71,10 +71,10 @@ class MaintenanceCall final : public FrontCall {
       listed.set_id(MemberIdOf(node));
       listed.set_name(fmt::format("kvorum-{}", node));
       listed.set_islearner(!IsVoter(node));
-      if (const std::string* url = node == self
-                                       ? &member.config.url
-                                       : member.view.tenants->member_urls.Find(node.value())) {
-        listed.add_clienturls(*url);
+      if (node == self) {
+        listed.add_clienturls(member.config.url);
+      } else if (const EtcdMember* found = member.view.tenants->members.Find(node.value())) {
+        listed.add_clienturls(found->url);
       }
     }
     ReplyWithHeader(std::move(response));
@@ -118,7 +118,7 @@ class MaintenanceCall final : public FrontCall {
 
   void ReportAuthStatus() {
     etcdserverpb::AuthStatusResponse response;
-    response.set_enabled(context().member.view.tenants->password_count > 0);
+    response.set_enabled(context().member.view.tenants->shared_password_count > 0);
     response.set_authrevision(1);
     ReplyWithHeader(std::move(response));
   }

@@ -6,6 +6,7 @@
 
 #include "server/metadata/record_visit.h"
 #include "server/metadata/tenants/work.h"
+#include "server/metadata/tenants/tenant_ports.h"
 
 namespace kvorum::tenants {
 namespace {
@@ -51,10 +52,8 @@ WriteDecision DecideGrant(const TenantsImage& image, const Tenant& tenant,
 
 WriteDecision DecideMember(const TenantsImage& image, const v1::EtcdMemberRecord& member) {
   WriteDecision decision;
-  const std::string* url = image.member_urls.Find(member.node_id());
-  if (!image.by_id.empty() && (url == nullptr ? !member.url().empty() : *url != member.url())) {
-    decision.record.mutable_etcd_member()->set_node_id(member.node_id());
-    decision.record.mutable_etcd_member()->set_url(member.url());
+  if (std::optional<v1::EtcdMemberRecord> change = FindMemberChange(image, member)) {
+    *decision.record.mutable_etcd_member() = *std::move(change);
   }
   return decision;
 }

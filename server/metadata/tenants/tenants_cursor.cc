@@ -19,7 +19,7 @@ struct TenantsCursor::State {
   int64_t Write(const tenants::KeyVersion& version, v1::TenantKey& record) const;
 
   decltype(TenantsImage::by_id)::const_iterator next_tenant;
-  decltype(TenantsImage::member_urls)::const_iterator next_member;
+  decltype(TenantsImage::members)::const_iterator next_member;
   const tenants::Tenant* tenant = nullptr;
   tenants::Keyspace::Leases::const_iterator next_lease = {};
   tenants::Keyspace::Keys::const_iterator next_key = {};
@@ -68,7 +68,7 @@ bool TenantsCursor::State::FillContent(v1::TenantContentRecord& record) {
 }
 
 TenantsCursor::TenantsCursor(const TenantsImage& image)
-    : state_(new State{image.by_id.begin(), image.member_urls.begin()}) {}
+    : state_(new State{image.by_id.begin(), image.members.begin()}) {}
 
 TenantsCursor::TenantsCursor(const TenantsCursor& other)
     : state_(std::make_unique<State>(*other.state_)) {}
@@ -104,8 +104,7 @@ bool TenantsCursor::Next(v1::MetadataRecord& record) {
     return true;
   }
   if (state.next_member != decltype(state.next_member)()) {
-    record.mutable_etcd_member()->set_node_id(state.next_member->key);
-    record.mutable_etcd_member()->set_url(state.next_member->value);
+    *record.mutable_etcd_member() = state.next_member->value.ToRecord(state.next_member->key);
     ++state.next_member;
     return true;
   }

@@ -41,6 +41,25 @@ const Tenant* TenantsImage::FindByPrincipal(std::string_view principal) const {
   return id == nullptr ? nullptr : Find(*id);
 }
 
+const Tenant* TenantsImage::FindByPort(int32_t port) const {
+  if (const TenantId* id = by_port.Find(port)) {
+    return Find(*id);
+  }
+  const bool has_sole_tenant = port == tenants::kMainPort && by_name.size() == by_port.size() + 1;
+  return has_sole_tenant ? FindByPrincipal(tenants::kAnonymous) : nullptr;
+}
+
+int32_t TenantsImage::PortOf(const v1::TenantRecord& settings) const {
+  if (settings.port() != tenants::kSharedPort ||
+      tenants::FindBinding(settings, tenants::kAnonymous) == nullptr) {
+    return settings.port();
+  }
+  const Tenant* stored = Find(settings.id());
+  const bool is_counted = stored != nullptr && stored->settings->port() == tenants::kSharedPort;
+  const bool is_alone = by_name.size() == by_port.size() + (is_counted ? 1 : 0);
+  return is_alone ? tenants::kMainPort : tenants::kSharedPort;
+}
+
 template <typename Change>
 void TenantsImage::ChangeTenant(TenantId id, Offset offset, const Change& change) {
   std::shared_ptr<const Tenant>* slot = by_id.FindMutable(id);
@@ -92,10 +111,16 @@ void TenantsImage::Index(const v1::TenantRecord& settings, bool is_added) {
   }
   index(by_name, settings.name());
   for (const v1::TenantBinding& binding : settings.bindings()) {
-    index(by_principal, binding.principal());
-    if (binding.has_password()) {
-      password_count = is_added ? password_count + 1 : password_count - 1;
+    if (tenants::IsClusterWide(settings, binding)) {
+      index(by_principal, binding.principal());
     }
+    if (binding.has_password() && settings.port() == tenants::kSharedPort) {
+      shared_password_count = is_added ? shared_password_count + 1 : shared_password_count - 1;
+    }
+  }
+  if (const int32_t port = settings.port(); port != tenants::kSharedPort) {
+    const bool is_changed = is_added ? by_port.Insert(port, settings.id()) : by_port.Erase(port);
+    KVORUM_CHECK(is_changed, "two tenants have the port {}", port);
   }
 }
 
@@ -126,6 +151,9 @@ void TenantsImage::Replay(const v1::TenantRecord& record, Offset offset) {
     }
     tenant.keyspace.Advance(record.revision(), record.compacted(), record.trimmed());
   });
+  if (!has_own_ports()) {
+    DropPortOffsets();
+  }
 }
 
 void TenantsImage::Replay(const v1::RemoveTenantRecord& record, Offset offset) {
@@ -137,8 +165,8 @@ void TenantsImage::Replay(const v1::RemoveTenantRecord& record, Offset offset) {
   settings_hash -= tenant->settings_hash;
   by_id.Erase(record.tenant_id());
   // Nothing of level 11 remains without tenants, so that the level can be lowered.
-  while (by_id.empty() && !member_urls.empty()) {
-    SetMemberUrl(member_urls.front().key, "");
+  while (by_id.empty() && !members.empty()) {
+    SetMember(members.front().key, {});
   }
 }
 
@@ -176,19 +204,46 @@ void TenantsImage::Replay(const v1::TenantPurgeRecord& record, Offset offset) {
 }
 
 void TenantsImage::Replay(const v1::EtcdMemberRecord& record, Offset /*offset*/) {
-  SetMemberUrl(record.node_id(), record.url());
+  EtcdMember member{.url = record.url()};
+  if (record.has_port_offset()) {
+    member.port_offset = record.port_offset();
+  }
+  SetMember(record.node_id(), member);
 }
 
-void TenantsImage::SetMemberUrl(int32_t node_id, const std::string& url) {
-  const auto seed = static_cast<uint64_t>(node_id);
-  if (const std::string* before = member_urls.Find(node_id)) {
-    state_hash -= Hash64(*before, seed);
-    member_urls.Erase(node_id);
+void TenantsImage::SetMember(int32_t node_id, const EtcdMember& member) {
+  const auto hash_of = [node_id](const EtcdMember& hashed) {
+    const auto offset = static_cast<uint64_t>(hashed.port_offset.value_or(-1) + 1);
+    return Hash64(hashed.url, static_cast<uint64_t>(node_id) + (offset << 32U));
+  };
+  if (const EtcdMember* before = members.Find(node_id)) {
+    state_hash -= hash_of(*before);
+    members.Erase(node_id);
   }
-  if (!url.empty()) {
-    state_hash += Hash64(url, seed);
-    member_urls.Insert(node_id, url);
+  if (!member.url.empty()) {
+    state_hash += hash_of(member);
+    members.Insert(node_id, member);
   }
+}
+
+// Lets the members register other offsets, and the level be lowered.
+void TenantsImage::DropPortOffsets() {
+  const auto before = members;
+  for (const auto& [node_id, member] : before) {
+    if (member.port_offset.has_value()) {
+      SetMember(node_id, {.url = member.url});
+    }
+  }
+}
+
+v1::EtcdMemberRecord EtcdMember::ToRecord(int32_t node_id) const {
+  v1::EtcdMemberRecord record;
+  record.set_node_id(node_id);
+  record.set_url(url);
+  if (port_offset.has_value()) {
+    record.set_port_offset(*port_offset);
+  }
+  return record;
 }
 
 std::string TenantsImage::ToText() const {
@@ -201,8 +256,8 @@ std::string TenantsImage::ToText() const {
         keyspace.revision(), keyspace.compacted(), keyspace.keys().size(), keyspace.leases().size(),
         keyspace.changes().size());
   }
-  for (const auto& [node_id, url] : member_urls) {
-    text += fmt::format("  etcd member {} url={}\n", node_id, url);
+  for (const auto& [node_id, member] : members) {
+    text += fmt::format("  etcd member {} url={}\n", node_id, member.url);
   }
   return text;
 }

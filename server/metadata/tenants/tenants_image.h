@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -34,26 +35,44 @@ class TenantsCursor {
   std::unique_ptr<State> state_;
 };
 
+// A controller with an etcd listener. See EtcdMemberRecord.
+struct EtcdMember {
+  std::string url;
+  std::optional<int32_t> port_offset = std::nullopt;
+
+  v1::EtcdMemberRecord ToRecord(int32_t node_id) const;
+  friend bool operator==(const EtcdMember&, const EtcdMember&) = default;
+};
+
 // The tenants, each of which is a private etcd. No stream carries their records.
 struct TenantsImage {
   PersistentMap<TenantId, std::shared_ptr<const tenants::Tenant>> by_id;
-  // These two omit the tenants that are being deleted.
+  // These three omit the tenants that are being deleted.
   PersistentMap<std::string, TenantId> by_name;
-  PersistentMap<std::string, TenantId> by_principal;
-  PersistentMap<int32_t, std::string> member_urls;  // by node id
+  PersistentMap<std::string, TenantId> by_principal;  // without the names that are a tenant's own
+  PersistentMap<int32_t, TenantId> by_port;           // without the shared port
+  PersistentMap<int32_t, EtcdMember> members;         // by node id
   size_t credential_count = 0;  // of the tenants for which HasCredential is true
   size_t lease_count = 0;
   int64_t key_memory = 0;  // see memory_use.h
   int64_t history_memory = 0;
-  size_t password_count = 0;
-  uint64_t settings_hash = 0;   // changes with any tenant's settings or bindings
-  int64_t applied_changes = 0;  // counts the work of replays; not part of the state
+  size_t shared_password_count = 0;  // of the tenants on the shared port
+  uint64_t settings_hash = 0;        // changes with any tenant's settings or bindings
+  int64_t applied_changes = 0;       // counts the work of replays; not part of the state
   uint64_t state_hash = 0;
 
   // These return null if there is no such tenant.
   const tenants::Tenant* Find(TenantId id) const;
   const tenants::Tenant* FindByName(std::string_view name) const;
   const tenants::Tenant* FindByPrincipal(std::string_view principal) const;
+  // Finds the only tenant of a port. A sole anonymous tenant has the main port without storing
+  // that.
+  const tenants::Tenant* FindByPort(int32_t port) const;
+
+  // Returns the port on which a tenant with these settings serves, as a TenantRecord.port.
+  int32_t PortOf(const v1::TenantRecord& settings) const;
+  // Returns true if a tenant has a port other than the main one.
+  bool has_own_ports() const { return by_port.upper_bound(0) != by_port.end(); }
 
   // Returns the same tenants without their changes and their open revisions, for a backup.
   TenantsImage WithoutHistory() const;
@@ -79,7 +98,8 @@ struct TenantsImage {
   template <typename Change>
   void ChangeTenant(TenantId id, Offset offset, const Change& change);
   void Index(const v1::TenantRecord& settings, bool is_added);
-  void SetMemberUrl(int32_t node_id, const std::string& url);
+  void SetMember(int32_t node_id, const EtcdMember& member);
+  void DropPortOffsets();
 };
 
 // True for the records about a tenant's keys and leases, and about members. Histories, the audit
