@@ -37,6 +37,7 @@ export async function testTenants(programs, {show, sees, follow, go, request, in
       assert.doesNotMatch(body, new RegExp(`hidden|${base64('hidden')}|salt|secret|stored_?key`, 'i'), route);
     }
 
+    await cluster.ctl('tenant', 'unbind', 'shop', '--principal', 'User:ANONYMOUS');  // it could not share its port
     for (let i = 0; i < 10; i++) {
       await cluster.ctl('tenant', 'create', `team-${i}`);
     }

@@ -4,7 +4,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,10 +11,10 @@
 #include "absl/strings/ascii.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/acls/acl_filter.h"
-#include "server/metadata/credentials/credentials_commands.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/tenants/memory_use.h"
+#include "server/metadata/tenants/tenant_access.h"
+#include "server/metadata/tenants/tenant_ports.h"
 #include "server/metadata/tenants/tenant_writes.h"
 
 namespace kvorum {
@@ -23,14 +22,10 @@ namespace {
 
 constexpr size_t kMaxTenants = 1'000;
 constexpr size_t kMaxTenantNameBytes = 63;
-constexpr int kMaxTenantBindings = 100;
 constexpr int64_t kDefaultTenantBytes = int64_t{256} << 20;
 constexpr int64_t kLargestTenantBytes = int64_t{1} << 40;
 constexpr int64_t kDefaultTenantLeases = 100'000;
 constexpr size_t kTenantSecretBytes = 32;
-constexpr size_t kSha256KeyBytes = 32;
-
-using TenantBindings = google::protobuf::RepeatedPtrField<v1::TenantBinding>;
 
 absl::Status CheckTenantName(std::string_view name) {
   const bool is_valid =
@@ -42,31 +37,6 @@ absl::Status CheckTenantName(std::string_view name) {
              : InvalidRequest(fmt::format(
                    "the tenant name {} is invalid; use 1 to {} letters, digits, '.', '_' and '-'",
                    ShownText(name), kMaxTenantNameBytes));
-}
-
-absl::Status CheckTenantBinding(const v1::TenantBinding& binding) {
-  const std::string& principal = binding.principal();
-  KVORUM_RETURN_IF_ERROR(ValidateAclPrincipal(principal));
-  if (!principal.starts_with("User:") || principal == kEveryPrincipal) {
-    return InvalidRequest(
-        fmt::format("{} cannot be bound; name one user, as in User:patroni, or use User:ANONYMOUS",
-                    ShownText(principal)));
-  }
-  const v1::TenantBinding::Password& password = binding.password();
-  if (binding.has_password() && principal == "User:ANONYMOUS") {
-    return InvalidRequest("User:ANONYMOUS needs no password; bind a named user to require one");
-  }
-  if (binding.has_password() &&
-      (password.iterations() < kMinScramIterations || password.iterations() > kMaxScramIterations ||
-       password.salt().size() < kMinScramSaltBytes || password.salt().size() > kMaxScramSaltBytes ||
-       password.stored_key().size() != kSha256KeyBytes)) {
-    return MakeError(ErrorReason::UNACCEPTABLE_CREDENTIAL,
-                     fmt::format("a password needs {} to {} iterations, a salt of {} to {} bytes "
-                                 "and a stored key of {} bytes",
-                                 kMinScramIterations, kMaxScramIterations, kMinScramSaltBytes,
-                                 kMaxScramSaltBytes, kSha256KeyBytes));
-  }
-  return absl::OkStatus();
 }
 
 // Copies the limits that are set into `record`, and describes each in `changes`.
@@ -97,52 +67,25 @@ absl::Status SetTenantLimits(const v1::TenantLimits& limits, v1::TenantRecord& r
   return absl::OkStatus();
 }
 
-absl::Status CheckTenantBindingCount(size_t count) {
-  return count <= kMaxTenantBindings
-             ? absl::OkStatus()
-             : MakeError(ErrorReason::LIMIT_EXCEEDED,
-                         fmt::format("a tenant has at most {} bindings", kMaxTenantBindings));
+void DescribeBinding(const v1::TenantBinding& binding, bool with_salt,
+                     v1::TenantInfo::Binding& shown) {
+  shown.set_principal(binding.principal());
+  shown.set_read_only(binding.read_only());
+  shown.set_has_password(binding.has_password());
+  shown.set_only_roles(binding.only_roles());
+  *shown.mutable_roles() = binding.roles();
+  shown.set_is_local(binding.is_local());
+  if (with_salt) {
+    shown.set_salt(binding.password().salt());
+    shown.set_iterations(binding.password().iterations());
+  }
 }
 
-// Applies `unbind` and then `bind` to `record`, and describes each change in `changes`.
-absl::Status SetTenantBindings(const TenantsImage& image, const TenantBindings& bind,
-                               const google::protobuf::RepeatedPtrField<std::string>& unbind,
-                               v1::TenantRecord& record, std::vector<std::string>& changes) {
-  KVORUM_RETURN_IF_ERROR(CheckTenantBindingCount(std::max(bind.size(), unbind.size())));
-  std::map<std::string, v1::TenantBinding> bindings;
-  for (const v1::TenantBinding& binding : record.bindings()) {
-    bindings[binding.principal()] = binding;
-  }
-  for (const std::string& principal : unbind) {
-    if (bindings.erase(principal) > 0) {
-      changes.push_back("unbind " + principal);
-    }
-  }
-  for (v1::TenantBinding binding : bind) {
-    KVORUM_RETURN_IF_ERROR(CheckTenantBinding(binding));
-    binding.DiscardUnknownFields();
-    if (const tenants::Tenant* other = image.FindByPrincipal(binding.principal());
-        other != nullptr && other->id() != record.id()) {
-      return MakeError(ErrorReason::DUPLICATE_RESOURCE,
-                       fmt::format("{} is bound to the tenant {}; unbind it there first",
-                                   ShownText(binding.principal()), other->settings->name()));
-    }
-    v1::TenantBinding& stored = bindings[binding.principal()];
-    if (stored.SerializeAsString() != binding.SerializeAsString()) {
-      changes.push_back(fmt::format("bind {}{}{}", binding.principal(),
-                                    binding.read_only() ? " read-only" : "",
-                                    binding.has_password() ? " with a password" : ""));
-      stored = std::move(binding);
-    }
-  }
-  record.clear_bindings();
-  for (auto& [principal, binding] : bindings) {
-    *record.add_bindings() = std::move(binding);
-  }
-  return CheckTenantBindingCount(bindings.size());
-}
+enum class TenantDetail { kForList, kAll, kWithSalts };
 
-v1::TenantInfo DescribeTenant(const v1::TenantRecord& settings, const tenants::Keyspace& keyspace) {
+v1::TenantInfo DescribeTenant(const TenantsImage& image, const v1::TenantRecord& settings,
+                              const tenants::Keyspace& keyspace,
+                              TenantDetail detail = TenantDetail::kAll) {
   v1::TenantInfo info;
   info.set_name(settings.name());
   info.set_id(fmt::format("{:016x}", settings.id()));
@@ -151,10 +94,15 @@ v1::TenantInfo DescribeTenant(const v1::TenantRecord& settings, const tenants::K
   info.mutable_limits()->set_max_history_bytes(settings.max_history_bytes());
   info.mutable_limits()->set_max_leases(settings.max_leases());
   for (const v1::TenantBinding& binding : settings.bindings()) {
-    v1::TenantInfo::Binding& shown = *info.add_bindings();
-    shown.set_principal(binding.principal());
-    shown.set_read_only(binding.read_only());
-    shown.set_has_password(binding.has_password());
+    if (detail != TenantDetail::kForList || !binding.only_roles()) {
+      DescribeBinding(binding, detail == TenantDetail::kWithSalts, *info.add_bindings());
+    }
+  }
+  v1::TenantPort& port = *info.mutable_port();
+  port.set_port(tenants::PortText(image.PortOf(settings)));
+  port.set_requires_certificate(settings.requires_certificate());
+  if (detail != TenantDetail::kForList) {
+    port.set_client_ca(settings.client_ca());
   }
   info.set_revision(keyspace.revision());
   info.set_compacted_revision(std::max<int64_t>(keyspace.compacted(), 0));
@@ -212,11 +160,14 @@ absl::StatusOr<CommandResult<v1::CreateTenantResponse>> Execute(
   record.set_max_bytes(kDefaultTenantBytes);
   record.set_max_leases(kDefaultTenantLeases);
   std::vector<std::string> changes = {"create"};
+  const google::protobuf::RepeatedPtrField<std::string> no_principals;
   KVORUM_RETURN_IF_ERROR(SetTenantLimits(request.limits(), record, changes));
-  KVORUM_RETURN_IF_ERROR(SetTenantBindings(image, request.bindings(), {}, record, changes));
+  KVORUM_RETURN_IF_ERROR(tenants::ChangeAccess(
+      context, {request.port(), no_principals, request.bindings(), request.changes()}, record,
+      changes));
   record.set_change(fmt::format("{}", fmt::join(changes, ", ")));
   CommandResult<v1::CreateTenantResponse> result;
-  *result.response.mutable_tenant() = DescribeTenant(record, empty.keyspace);
+  *result.response.mutable_tenant() = DescribeTenant(image, record, empty.keyspace);
   *result.records.emplace_back().mutable_tenant() = std::move(record);
   return result;
 }
@@ -227,10 +178,12 @@ absl::StatusOr<CommandResult<v1::AlterTenantResponse>> Execute(
   v1::TenantRecord record = tenant->ToRecord();
   std::vector<std::string> changes;
   KVORUM_RETURN_IF_ERROR(SetTenantLimits(request.limits(), record, changes));
-  KVORUM_RETURN_IF_ERROR(SetTenantBindings(context.image.tenants(), request.bind(),
-                                           request.unbind(), record, changes));
+  KVORUM_RETURN_IF_ERROR(tenants::ChangeAccess(
+      context, {request.port(), request.unbind(), request.bind(), request.changes()}, record,
+      changes));
   CommandResult<v1::AlterTenantResponse> result;
-  *result.response.mutable_tenant() = DescribeTenant(record, tenant->keyspace);
+  *result.response.mutable_tenant() =
+      DescribeTenant(context.image.tenants(), record, tenant->keyspace);
   if (!changes.empty()) {
     record.set_change(fmt::format("{}", fmt::join(changes, ", ")));
     *result.records.emplace_back().mutable_tenant() = std::move(record);
@@ -245,6 +198,7 @@ absl::StatusOr<CommandResult<v1::DeleteTenantResponse>> Execute(
   v1::TenantRecord& record = *result.records.emplace_back().mutable_tenant() = tenant->ToRecord();
   record.set_state(v1::TENANT_STATE_DELETING);
   record.clear_bindings();
+  record.clear_roles();
   record.set_change("delete");
   return result;
 }
@@ -252,16 +206,17 @@ absl::StatusOr<CommandResult<v1::DeleteTenantResponse>> Execute(
 absl::StatusOr<v1::ListTenantsResponse> Query(const QueryContext& context,
                                               const v1::ListTenantsRequest& request) {
   v1::ListTenantsResponse response;
-  const auto add = [&response](const tenants::Tenant& tenant) {
-    *response.add_tenants() = DescribeTenant(*tenant.settings, tenant.keyspace);
+  const auto add = [&](const tenants::Tenant& tenant, TenantDetail detail) {
+    *response.add_tenants() =
+        DescribeTenant(context.image.tenants(), *tenant.settings, tenant.keyspace, detail);
   };
   if (!request.name().empty()) {
     KVORUM_ASSIGN_OR_RETURN(const auto* tenant, FindTenant(context.image, request.name()));
-    add(*tenant);
+    add(*tenant, request.with_salts() ? TenantDetail::kWithSalts : TenantDetail::kAll);
     return response;
   }
   for (const auto& [name, id] : context.image.tenants().by_name) {
-    add(*context.image.tenants().Find(id));
+    add(*context.image.tenants().Find(id), TenantDetail::kForList);
   }
   return response;
 }
