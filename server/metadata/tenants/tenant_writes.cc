@@ -6,6 +6,7 @@
 
 #include "server/metadata/record_visit.h"
 #include "server/metadata/tenants/work.h"
+#include "server/metadata/tenants/auth_changes.h"
 #include "server/metadata/tenants/tenant_ports.h"
 
 namespace kvorum::tenants {
@@ -119,6 +120,8 @@ WriteDecision DecideWrite(const MetadataImage& image, uint64_t generation, const
       return DecideGrant(image.tenants(), *tenant, write.grant(), rules);
     case v1::TenantWrite::kRevokeLease:
       return DecideLeaseEnd(*tenant, write.revoke_lease(), rules.slice);
+    case v1::TenantWrite::kAuth:
+      return DecideAuthChange(image, *tenant, write);
     default:
       return {v1::TENANT_ERROR_DENIED};
   }
