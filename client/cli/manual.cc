@@ -270,6 +270,8 @@ kvorumctl acl blocked
 kvorumctl tenant create patroni --principal User:patroni --password-file secret
 # Create one for clients without credentials
 kvorumctl tenant create default --principal User:ANONYMOUS --max-bytes 1GiB
+# Create one on its own port, where etcdctl can manage users and roles
+kvorumctl tenant create vitess --port 2401 --principal User:ANONYMOUS
 # Raise a tenant's limits
 kvorumctl tenant alter patroni --max-bytes 512MiB --max-history-bytes 512MiB
 # List all tenants

@@ -63,6 +63,7 @@ Inventory::Result DescribeTenantPage(const MetadataImage& image, std::string_vie
     bindings.push_back(JsonObject()
                            .String("principal", binding.principal())
                            .Bool("readOnly", binding.read_only())
+                           .Bool("onlyRoles", binding.only_roles())
                            .Bool("hasPassword", binding.has_password()));
   }
   const int64_t compacted = tenant->keyspace.compacted();

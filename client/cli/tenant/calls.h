@@ -16,10 +16,17 @@ Request WithTenantOptions(const CommandContext& context, Request request) {
   return request;
 }
 
+// Controllers before 0.7 ignore ports, roles and partial changes of bindings, and report no port.
+inline constexpr char kOldControllersText[] =
+    "the leader is too old for these options, and ignores them. Upgrade all controllers, and run "
+    "the command again";
+
 // Fails with NOT_FOUND if there is no such tenant.
-inline Result<v1::TenantInfo> FindTenant(const CommandContext& context, const std::string& name) {
+inline Result<v1::TenantInfo> FindTenant(const CommandContext& context, const std::string& name,
+                                         bool with_salts = false) {
   v1::ListTenantsRequest request;
   request.set_name(name);
+  request.set_with_salts(with_salts);
   const Result<v1::ListTenantsResponse> answer = context.client->ListTenants(request);
   if (!answer.ok()) {
     return answer.error();

@@ -4,10 +4,9 @@
 #include <optional>
 #include <string>
 
-#include "client/cli/input.h"
+#include "client/cli/tenant/access_options.h"
 #include "client/cli/tenant/calls.h"
 #include "client/cli/tenant/text.h"
-#include "client/common/scram/scram.h"
 #include "client/common/text/value_parser.h"
 
 namespace kvorum::client::cli {
@@ -15,38 +14,14 @@ namespace {
 
 struct TenantArgs {
   std::string name;
-  std::string principal;
-  std::string password_file;
-  bool is_read_only = false;
+  TenantBindingArgs binding;
+  TenantPortArgs port;
   v1::TenantLimits limits;
   bool may_be_done = false;  // --if-not-exists or --if-exists
   bool is_sure = false;
-};
 
-// Returns the binding that the arguments describe. The password itself is never sent.
-Reading<v1::TenantBinding> MakeTenantBinding(const CommandContext& context,
-                                             const TenantArgs& args) {
-  constexpr int32_t kIterations = 4096;
-  v1::TenantBinding binding;
-  binding.set_principal(args.principal);
-  binding.set_read_only(args.is_read_only);
-  if (args.password_file.empty()) {
-    return {binding, ""};
-  }
-  const Reading<std::string> password = ReadFirstLine(args.password_file);
-  const std::string salt = DrawSalt();
-  if (!password.value || salt.empty()) {
-    return {std::nullopt, password.value ? "cannot generate a random salt" : password.why};
-  }
-  if (Trim(*password.value) != *password.value) {
-    context.err << "note: the password has leading or trailing white space, which is kept\n";
-  }
-  binding.mutable_password()->set_salt(salt);
-  binding.mutable_password()->set_iterations(kIterations);
-  binding.mutable_password()->set_stored_key(
-      DeriveScramKeys(v1::SCRAM_MECHANISM_SHA_256, *password.value, salt, kIterations).stored_key);
-  return {binding, ""};
-}
+  const std::string& principal() const { return binding.change.principal(); }
+};
 
 const v1::TenantInfo::Binding* FindTenantBinding(const v1::TenantInfo& tenant,
                                                  const std::string& principal) {
@@ -85,20 +60,34 @@ ExitCode RunTenantCreate(const CommandContext& context, const TenantArgs& args) 
   v1::CreateTenantRequest request;
   request.set_name(args.name);
   *request.mutable_limits() = args.limits;
-  if (!args.principal.empty()) {
-    const Reading<v1::TenantBinding> binding = MakeTenantBinding(context, args);
-    if (!binding.value) {
-      return context.Refuse(binding.why);
+  const Reading<v1::TenantPort> port = ReadTenantPort(args.port);
+  const auto change = ReadTenantBindingChange(context, args.binding, nullptr);
+  if (!port.value || !change.value) {
+    return context.Refuse(port.why + change.why);
+  }
+  *request.mutable_port() = *port.value;
+  const bool needs_new_leader = port.value->ByteSizeLong() > 0 || change.value->is_root() ||
+                                change.value->accepts_certificate();
+  if (needs_new_leader && !args.principal().empty()) {
+    *request.add_changes() = *change.value;
+  } else if (!args.principal().empty()) {
+    v1::TenantBinding& binding = *request.add_bindings();
+    binding.set_principal(args.principal());
+    binding.set_read_only(change.value->read_only());
+    if (change.value->has_password()) {
+      *binding.mutable_password() = change.value->password();
     }
-    *request.add_bindings() = *binding.value;
   }
   const auto answer = context.client->CreateTenant(WithTenantOptions(context, request));
-  // The reason is the same if the principal belongs to another tenant.
+  if (answer.ok() && needs_new_leader && !answer->tenant().has_port()) {
+    return context.Refuse(kOldControllersText, ExitCode::kFailed);
+  }
+  // The reason is the same if the principal or the port belongs to another tenant.
   if (args.may_be_done && !answer.ok() && answer.error().reason == v1::DUPLICATE_RESOURCE &&
       FindTenant(context, args.name).ok()) {
     return context.LeaveUnchanged(fmt::format("tenant {} exists", args.name));
   }
-  if (answer.ok() && args.principal.empty()) {
+  if (answer.ok() && args.principal().empty()) {
     context.err << Format(
         "note: no client can use the tenant until you run `kvorumctl tenant bind {} --principal "
         "User:NAME`\n",
@@ -110,30 +99,61 @@ ExitCode RunTenantCreate(const CommandContext& context, const TenantArgs& args) 
 }
 
 ExitCode RunTenantAlter(const CommandContext& context, const TenantArgs& args) {
-  if (args.limits.ByteSizeLong() == 0) {
-    return context.Refuse("give --max-bytes, --max-history-bytes or --max-leases");
+  const Reading<v1::TenantPort> port = ReadTenantPort(args.port);
+  if (!port.value) {
+    return context.Refuse(port.why);
+  }
+  const bool sets_port = port.value->ByteSizeLong() > 0;
+  if (args.limits.ByteSizeLong() == 0 && !sets_port) {
+    return context.Refuse("give --max-bytes, --max-history-bytes, --max-leases or --port");
   }
   v1::AlterTenantRequest request;
   request.set_name(args.name);
   *request.mutable_limits() = args.limits;
-  return FinishWithTenantCost(
-      context, context.client->AlterTenant(WithTenantOptions(context, request)),
-      Format("{} the limits of tenant {}", context.dry_run ? "would set" : "set", args.name));
+  *request.mutable_port() = *port.value;
+  const auto answer = context.client->AlterTenant(WithTenantOptions(context, request));
+  if (answer.ok() && sets_port && !answer->tenant().has_port()) {
+    return context.Refuse(kOldControllersText, ExitCode::kFailed);
+  }
+  const bool sets_limits = args.limits.ByteSizeLong() > 0;
+  const std::string done = Format("{} the {} of tenant {}", context.dry_run ? "would set" : "set",
+                                  !sets_port    ? "limits"
+                                  : sets_limits ? "limits and the port"
+                                                : "port",
+                                  args.name);
+  return sets_limits ? FinishWithTenantCost(context, answer, done)
+                     : FinishTenantWrite(context, answer, done);
 }
 
 ExitCode RunTenantBind(const CommandContext& context, const TenantArgs& args) {
-  const Reading<v1::TenantBinding> binding = MakeTenantBinding(context, args);
-  if (!binding.value) {
-    return context.Refuse(binding.why);
+  const Result<v1::TenantInfo> before = FindTenant(context, args.name, /*with_salts=*/true);
+  if (!before.ok() && before.error().code != grpc::StatusCode::PERMISSION_DENIED) {
+    return context.Fail(before.error());
+  }
+  const Reading<v1::TenantBindingChange> change = ReadTenantBindingChange(
+      context, args.binding, before.ok() ? FindTenantBinding(*before, args.principal()) : nullptr);
+  if (!change.value) {
+    return context.Refuse(change.why);
   }
   v1::AlterTenantRequest request;
   request.set_name(args.name);
-  *request.add_bind() = *binding.value;
+  *request.add_changes() = *change.value;
+  const auto answer = context.client->AlterTenant(WithTenantOptions(context, request));
+  if (!answer.ok()) {
+    return FinishTenantWrite(context, answer, "");
+  }
+  const v1::TenantInfo::Binding* bound = FindTenantBinding(answer->tenant(), args.principal());
+  if (bound == nullptr || !answer->tenant().has_port()) {
+    return context.Refuse(kOldControllersText, ExitCode::kFailed);
+  }
   return FinishTenantWrite(
-      context, context.client->AlterTenant(WithTenantOptions(context, request)),
+      context, answer,
       Format("{} {} to tenant {}, {}, {} a password", context.dry_run ? "would bind" : "bound",
-             args.principal, args.name, args.is_read_only ? "read-only" : "for reads and writes",
-             args.password_file.empty() ? "without" : "with"));
+             args.principal(), args.name,
+             bound->only_roles() || !bound->roles().empty() ? "with " + TenantAccessText(*bound)
+             : bound->read_only()                           ? "read-only"
+                                                            : "for reads and writes",
+             bound->has_password() ? "with" : "without"));
 }
 
 ExitCode RunTenantUnbind(const CommandContext& context, const TenantArgs& args) {
@@ -142,17 +162,18 @@ ExitCode RunTenantUnbind(const CommandContext& context, const TenantArgs& args) 
   if (!tenant.ok() && tenant.error().code != grpc::StatusCode::PERMISSION_DENIED) {
     return context.Fail(tenant.error());
   }
-  if (tenant.ok() && FindTenantBinding(*tenant, args.principal) == nullptr) {
-    const std::string why = fmt::format("{} is not bound to tenant {}", args.principal, args.name);
+  if (tenant.ok() && FindTenantBinding(*tenant, args.principal()) == nullptr) {
+    const std::string why =
+        fmt::format("{} is not bound to tenant {}", args.principal(), args.name);
     return args.may_be_done ? context.LeaveUnchanged(why)
                             : context.Refuse(why, ExitCode::kNotFound);
   }
   v1::AlterTenantRequest request;
   request.set_name(args.name);
-  request.add_unbind(args.principal);
+  request.add_unbind(args.principal());
   return FinishTenantWrite(
       context, context.client->AlterTenant(WithTenantOptions(context, request)),
-      Format("{} {} from tenant {}", context.dry_run ? "would unbind" : "unbound", args.principal,
+      Format("{} {} from tenant {}", context.dry_run ? "would unbind" : "unbound", args.principal(),
              args.name));
 }
 
@@ -230,33 +251,6 @@ void AddTenantLimitOptions(CLI::App& command, const SharedTenantArgs& args, bool
       "100000");
 }
 
-// Rejects an empty value, such as an unset shell variable, which would otherwise mean "absent".
-std::string ValidateTenantValue(const std::string& text) {
-  return text.empty() ? "the value is empty" : "";
-}
-
-CLI::Option* AddTenantPrincipalOption(CLI::App& command, const SharedTenantArgs& args) {
-  return command
-      .add_option("--principal", args->principal,
-                  "Specify the principal, for example User:alice. Clients without a certificate "
-                  "or password are User:ANONYMOUS")
-      ->check(ValidateTenantValue);
-}
-
-// Returns the option --principal.
-CLI::Option* AddTenantBindingOptions(CLI::App& command, const SharedTenantArgs& args) {
-  CLI::Option* principal = AddTenantPrincipalOption(command, args);
-  command
-      .add_option("--password-file", args->password_file,
-                  "Read the principal's password from the first line of this file, or - for "
-                  "standard input")
-      ->check(ValidateTenantValue)
-      ->needs(principal);
-  command.add_flag("--read-only", args->is_read_only, "Allow the principal only to read and watch")
-      ->needs(principal);
-  return principal;
-}
-
 }  // namespace
 
 void AddTenantCommands(CLI::App& app, CommandContext& context) {
@@ -272,24 +266,26 @@ void AddTenantCommands(CLI::App& app, CommandContext& context) {
   };
 
   CLI::App& create = add_named("create", "Create a tenant", RunTenantCreate);
-  AddTenantBindingOptions(create, args);
+  AddTenantBindingOptions(create, args->binding, /*is_new=*/true);
+  AddTenantPortOptions(create, args->port, /*is_new=*/true);
   AddTenantLimitOptions(create, args, /*has_defaults=*/true);
   create.add_flag("--if-not-exists", args->may_be_done,
                   "Succeed without a change if the tenant exists");
 
-  CLI::App& alter = add_named("alter", "Change a tenant's limits", RunTenantAlter);
+  CLI::App& alter = add_named("alter", "Change a tenant's limits or port", RunTenantAlter);
+  AddTenantPortOptions(alter, args->port, /*is_new=*/false);
   AddTenantLimitOptions(alter, args, /*has_defaults=*/false);
 
   AddVerb(tenant, context, "list", "List tenants with their use and limits", RunTenantList, args);
   add_named("describe", "Show a tenant's use, limits and principals", RunTenantDescribe);
 
   CLI::App& bind =
-      add_named("bind", "Give a principal access to a tenant, or replace its access and password",
+      add_named("bind", "Give a principal access to a tenant, or change what the options name",
                 RunTenantBind);
-  AddTenantBindingOptions(bind, args)->required();
+  AddTenantBindingOptions(bind, args->binding, /*is_new=*/false)->required();
 
   CLI::App& unbind = add_named("unbind", "Revoke a principal's access", RunTenantUnbind);
-  AddTenantPrincipalOption(unbind, args)->required();
+  AddTenantPrincipalOption(unbind, args->binding)->required();
   unbind.add_flag("--if-exists", args->may_be_done, "Succeed if the principal is not bound");
 
   CLI::App& remove = add_named("delete", "Delete a tenant with all its keys", RunTenantDelete);

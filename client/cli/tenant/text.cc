@@ -1,9 +1,11 @@
 #include "client/cli/tenant/text.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "client/cli/output.h"
@@ -32,6 +34,16 @@ std::string TenantPrincipalsText(const v1::TenantInfo& tenant) {
   }
   return tenant.bindings(0).principal() +
          (count == 1 ? "" : fmt::format(" and {} more", count - 1));
+}
+
+std::string TenantPortText(const v1::TenantInfo& tenant) {
+  return tenant.has_port() ? tenant.port().port() : "shared";
+}
+
+bool IsAnonymousOnSharedPort(const v1::TenantInfo& tenant) {
+  return tenant.port().port() == "shared" &&
+         std::ranges::count(tenant.bindings(), "User:ANONYMOUS",
+                            &v1::TenantInfo::Binding::principal) > 0;
 }
 
 }  // namespace
@@ -81,15 +93,27 @@ std::string OvercommitText(const v1::DataPlaneStatus::Room& room) {
                             "refused. `kvorumctl status` warns before that.\n";
 }
 
+std::string TenantAccessText(const v1::TenantInfo::Binding& binding) {
+  std::vector<std::string> parts;
+  if (!binding.only_roles()) {
+    parts.emplace_back(binding.read_only() ? "read" : "read, write");
+  }
+  for (const std::string& role : binding.roles()) {
+    parts.push_back("role " + role);
+  }
+  return parts.empty() ? "no role" : fmt::format("{}", fmt::join(parts, ", "));
+}
+
 void PrintTenantTable(std::ostream& out, const v1::ListTenantsResponse& list) {
   Table table({"TENANT", "STATE", ">REVISION", ">KEYS", ">SIZE", ">LIMIT", ">USED", ">HISTORY",
-               ">LEASES", "PRINCIPALS"});
+               ">LEASES", "PORT", "PRINCIPALS"});
   for (const v1::TenantInfo& tenant : list.tenants()) {
     table.Add({tenant.name(), TenantStateText(tenant), CountText(tenant.revision()),
                CountText(tenant.key_count()), TenantSizeText(tenant.bytes()),
                TenantSizeText(tenant.limits().max_bytes()),
                fmt::format("{}%", TenantUsePercent(tenant)), TenantSizeText(tenant.history_bytes()),
-               CountText(tenant.lease_count()), TenantPrincipalsText(tenant)});
+               CountText(tenant.lease_count()), TenantPortText(tenant),
+               TenantPrincipalsText(tenant)});
   }
   table.Print(out);
 }
@@ -105,6 +129,9 @@ void PrintTenantDetails(std::ostream& out, const v1::TenantInfo& tenant) {
   line("name:", tenant.name());
   line("id:", tenant.id());
   line("state:", TenantStateText(tenant));
+  line("port:", TenantPortText(tenant) +
+                    (tenant.port().client_ca().empty() ? "" : ", with its own client CA") +
+                    (tenant.port().requires_certificate() ? ", requires a certificate" : ""));
   line("revision:", CountText(tenant.revision()));
   line("compacted:", CountText(tenant.compacted_revision()));
   line("keys:", CountText(tenant.key_count()));
@@ -113,8 +140,8 @@ void PrintTenantDetails(std::ostream& out, const v1::TenantInfo& tenant) {
   line("leases:", fmt::format("{} of {}", tenant.lease_count(), limits.max_leases()));
   Table table({"PRINCIPAL", "ACCESS", "PASSWORD"});
   for (const v1::TenantInfo::Binding& binding : tenant.bindings()) {
-    table.Add({binding.principal(), binding.read_only() ? "read" : "read, write",
-               binding.has_password() ? "yes" : "no"});
+    table.Add(
+        {binding.principal(), TenantAccessText(binding), binding.has_password() ? "yes" : "no"});
   }
   out << "\n";
   table.Print(out);
@@ -127,6 +154,12 @@ void PrintTenantStatus(std::ostream& out, const v1::ListTenantsResponse& list) {
   out << "\n";
   PrintTenantTable(out, list);
   for (const v1::TenantInfo& tenant : list.tenants()) {
+    if (IsAnonymousOnSharedPort(tenant)) {
+      out << Format(
+          "WARNING: the anonymous tenant {0} shares its port, so a client whose login is missing "
+          "uses it. Run `kvorumctl tenant alter {0} --port NUMBER`\n",
+          tenant.name());
+    }
     if (TenantUsePercent(tenant) >= kNearlyFullTenantPercent) {
       out << Format(
           "WARNING: tenant {0} is {1}% full. Delete keys, or run `kvorumctl tenant alter {0} "

@@ -21,6 +21,9 @@ std::string TenantCostText(const v1::TenantInfo& tenant);
 // Returns lines that warn if all limits together exceed the memory or the disk, or else nothing.
 std::string OvercommitText(const v1::DataPlaneStatus::Room& room);
 
+// Returns a text such as "read", "read, write" or "role shop".
+std::string TenantAccessText(const v1::TenantInfo::Binding& binding);
+
 void PrintTenantTable(std::ostream& out, const v1::ListTenantsResponse& list);
 void PrintTenantDetails(std::ostream& out, const v1::TenantInfo& tenant);
 

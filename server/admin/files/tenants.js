@@ -44,7 +44,7 @@ export function tenantSections(tenant) {
     ])),
     section('bindings', 'Principals', table([
       ['Principal', 'name', ({principal}) => principal],
-      ['Access', '', ({readOnly}) => (readOnly ? 'read' : 'read, write')],
+      ['Access', '', ({onlyRoles, readOnly}) => (onlyRoles ? 'by roles' : readOnly ? 'read' : 'read, write')],
       ['Password', '', ({hasPassword}) => (hasPassword ? 'yes' : 'no')],
     ], tenant.bindings) || summary(withCode('No client can use this tenant. Run `kvorumctl tenant bind`.'))),
   ];
