@@ -123,6 +123,10 @@ ServerConfig DevCluster::ConfigOf(int32_t node_id) const {
                         ? ReservePort()
                         : static_cast<uint16_t>(address->port + kPortsPerNode * (node_id - 1));
   }
+  if (config.etcd_first_tenant_port != 0) {
+    const int64_t count = config.etcd_last_tenant_port - config.etcd_first_tenant_port + 1;
+    config.etcd_port_offset += count * (node_id - 1);
+  }
   config.client_advertised =
       config.client_advertised.value_or(FromThisMachine(config.client_listener));
   config.controller_advertised =

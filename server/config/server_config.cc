@@ -58,7 +58,28 @@ absl::Status CheckKafka(const ServerConfig& config) {
   return absl::OkStatus();
 }
 
+absl::Status CheckTenantPorts(const ServerConfig& config) {
+  if (config.etcd_first_tenant_port == 0) {
+    return absl::OkStatus();
+  }
+  const int64_t first = config.etcd_first_tenant_port + config.etcd_port_offset;
+  const int64_t last = config.etcd_last_tenant_port + config.etcd_port_offset;
+  if (last > UINT16_MAX) {
+    return InvalidRequest("etcd-port-offset moves etcd-tenant-ports above 65535; lower either");
+  }
+  for (const auto& [name, address] : ListenersIn(config)) {
+    if (address->port >= first && address->port <= last) {
+      return InvalidRequest(fmt::format(
+          "the tenants' ports {} to {} include that of {}; change etcd-tenant-ports or "
+          "etcd-port-offset",
+          first, last, name));
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::Status CheckEtcd(const ServerConfig& config) {
+  KVORUM_RETURN_IF_ERROR(CheckTenantPorts(config));
   if (!config.etcd_listener.has_value()) {
     return config.etcd_advertised.has_value()
                ? InvalidRequest("etcd-advertised needs etcd-listener")

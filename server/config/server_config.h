@@ -58,6 +58,10 @@ struct ServerConfig {
   std::optional<HostPort> etcd_listener;    // absent: none
   std::optional<HostPort> etcd_advertised;  // absent: the listener or host name
   std::string etcd_tls_directory;           // empty: as for gRPC clients; "off": plaintext
+  // The range of the tenants' own ports, or zeros. This controller adds the offset to each.
+  int32_t etcd_first_tenant_port = 0;
+  int32_t etcd_last_tenant_port = 0;
+  int64_t etcd_port_offset = 0;
   int64_t etcd_max_request_bytes = 3 << 19;
   int64_t etcd_max_txn_ops = 128;
 

@@ -299,6 +299,26 @@ absl::Status SetEtcdTlsDirectory(const Setting& setting, std::string_view text,
   return absl::OkStatus();
 }
 
+std::string GetTenantPorts(const ServerConfig& config) {
+  return config.etcd_first_tenant_port == 0
+             ? "off"
+             : fmt::format("{}-{}", config.etcd_first_tenant_port, config.etcd_last_tenant_port);
+}
+
+absl::Status SetTenantPorts(const Setting& setting, std::string_view text, ServerConfig& config) {
+  const std::string_view range = Unquote(text);
+  const size_t dash = std::min(range.find('-'), range.size());
+  const int64_t first = ParseWhole(range.substr(0, dash)).value.value_or(0);
+  const int64_t last = ParseWhole(range.substr(std::min(dash + 1, range.size()))).value.value_or(0);
+  const bool is_off = range == "off";
+  if (!is_off && (first < 1 || last < first || last > UINT16_MAX)) {
+    return RefuseValue(setting, text, "off, or a range of ports such as 2401-2500");
+  }
+  config.etcd_first_tenant_port = static_cast<int32_t>(first);
+  config.etcd_last_tenant_port = static_cast<int32_t>(last);
+  return absl::OkStatus();
+}
+
 constexpr int64_t kDayMs = 86'400'000;
 constexpr int64_t kMiB = 1 << 20;
 
@@ -406,6 +426,14 @@ constexpr auto kSettings = std::to_array<Setting>({
     {"etcd-tls-directory",
      "Use a separate TLS directory for etcd-listener; empty: tls-directory; off: plaintext",
      [](const ServerConfig& config) { return config.etcd_tls_directory; }, SetEtcdTlsDirectory},
+    {"etcd-tenant-ports",
+     "Let tenants have their own ports in this range, such as 2401-2500, on the host of "
+     "etcd-listener; off: disabled",
+     GetTenantPorts, SetTenantPorts},
+    NumberSetting<&C::etcd_port_offset>(
+        "etcd-port-offset",
+        "Add this to each tenant's port, so that several controllers can share a machine", 0,
+        UINT16_MAX),
     NumberSetting<&C::etcd_max_request_bytes>(
         "etcd-max-request-bytes", "Limit the size of a request on etcd-listener", 1024, 3 * kMiB),
     NumberSetting<&C::etcd_max_txn_ops>(

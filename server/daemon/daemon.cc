@@ -52,7 +52,6 @@ NodeConfig MakeNodeConfig(const ServerConfig& config, const MetaProperties& prop
   }
   NodeConfig node;
   node.client_endpoint = client_endpoint;
-  node.etcd_url = EtcdUrl(config);
   node.is_exposed = IsExposed(config);
   if (const std::optional<HostPort> kafka = KafkaEndpoint(config)) {
     node.kafka_endpoint = {kafka->host, kafka->port};
@@ -96,6 +95,7 @@ NodeConfig MakeNodeConfig(const ServerConfig& config, const MetaProperties& prop
   node.disk_space.reserve_bytes = config.disk_reserve_bytes;
   node.disk_space.largest_write_bytes = kMaxBatchBytes;
   node.controller.policy.max_lease = config.max_lease;
+  node.etcd_url = EtcdUrl(config);
   node.controller.broker_session_timeout = config.broker_session_timeout;
   node.controller.requests.max_count = static_cast<size_t>(config.request_id_max_count);
   node.controller.requests.max_bytes = static_cast<size_t>(config.request_id_max_bytes);
