@@ -95,7 +95,7 @@ NodeConfig MakeNodeConfig(const ServerConfig& config, const MetaProperties& prop
   node.disk_space.reserve_bytes = config.disk_reserve_bytes;
   node.disk_space.largest_write_bytes = kMaxBatchBytes;
   node.controller.policy.max_lease = config.max_lease;
-  node.etcd_url = EtcdUrl(config);
+  AddEtcdSettings(config, node);
   node.controller.broker_session_timeout = config.broker_session_timeout;
   node.controller.requests.max_count = static_cast<size_t>(config.request_id_max_count);
   node.controller.requests.max_bytes = static_cast<size_t>(config.request_id_max_bytes);
@@ -343,7 +343,7 @@ void Daemon::StartNode() {
                                                     MakeKafkaOptions(config_, security_), runner_,
                                                     metrics_);
   }
-  etcd_ = MakeEtcdListener(config_, properties_, security_, runner_, metrics_);
+  etcd_ = MakeEtcdListener(config_, properties_, security_, runner_, metrics_, refusal_log_);
   CommitListener* listener =
       etcd_ == nullptr ? nullptr : &etcd_->feed();  // the two exclude each other
   runner_.Start({.node = std::move(node),

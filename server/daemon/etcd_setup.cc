@@ -9,11 +9,20 @@
 
 namespace kvorum {
 
+void AddEtcdSettings(const ServerConfig& config, NodeConfig& node) {
+  node.etcd_url = EtcdUrl(config);
+  node.controller.policy.first_tenant_port = config.etcd_first_tenant_port;
+  node.controller.policy.last_tenant_port = config.etcd_last_tenant_port;
+  if (config.etcd_first_tenant_port != 0) {
+    node.etcd_port_offset = static_cast<int32_t>(config.etcd_port_offset);
+  }
+}
+
 std::unique_ptr<etcd::EtcdListener> MakeEtcdListener(const ServerConfig& config,
                                                      const MetaProperties& properties,
                                                      const std::shared_ptr<rpc::Security>& security,
-                                                     NodeRunner& runner,
-                                                     RequestObserver& observer) {
+                                                     NodeRunner& runner, RequestObserver& observer,
+                                                     DenialObserver& denials) {
   if (!config.etcd_listener.has_value()) {
     return nullptr;
   }
@@ -25,7 +34,11 @@ std::unique_ptr<etcd::EtcdListener> MakeEtcdListener(const ServerConfig& config,
                         .max_request_bytes = max_request_bytes,
                         .max_txn_operations = static_cast<int>(config.etcd_max_txn_ops),
                         .budget_bytes = EtcdBudgetBytesOf(MemoryOf(config)),
-                        .budgets = &runner.budgets()},
+                        .budgets = &runner.budgets(),
+                        .denials = &denials,
+                        .first_tenant_port = config.etcd_first_tenant_port,
+                        .last_tenant_port = config.etcd_last_tenant_port,
+                        .port_offset = static_cast<int32_t>(config.etcd_port_offset)},
       etcd::Server::Options{
           .security = config.security,
           .certificates = security->etcd_folder(),

@@ -10,11 +10,15 @@
 
 namespace kvorum {
 
+// Tells the node about this controller's etcd listener and the ports of tenants.
+void AddEtcdSettings(const ServerConfig& config, NodeConfig& node);
+
 // Returns null unless `config` has an etcd listener.
 std::unique_ptr<etcd::EtcdListener> MakeEtcdListener(const ServerConfig& config,
                                                      const MetaProperties& properties,
                                                      const std::shared_ptr<rpc::Security>& security,
-                                                     NodeRunner& runner, RequestObserver& observer);
+                                                     NodeRunner& runner, RequestObserver& observer,
+                                                     DenialObserver& denials);
 
 void AddEtcdMetrics(const etcd::EtcdListener::Numbers& numbers, MetricSnapshot& page);
 

@@ -1,6 +1,7 @@
 #include "server/net/connection_acceptor.h"
 
 #include <netdb.h>
+#include <netinet/in.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sys/epoll.h>
@@ -59,6 +60,14 @@ std::string PeerAddressOf(int fd) {
   return host;
 }
 
+uint16_t LocalPortOf(int fd) {
+  sockaddr_in6 address{};  // an IPv4 address has its port at the same place
+  socklen_t size = sizeof(address);
+  return ::getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size) == 0
+             ? ntohs(address.sin6_port)
+             : 0;
+}
+
 ConnectionAcceptor::ConnectionAcceptor(std::string name, ListeningSockets sockets,
                                        ConnectionLimits limits, Handler handler)
     : ConnectionAcceptor(std::move(name), std::move(sockets), limits,
@@ -77,9 +86,7 @@ ConnectionAcceptor::ConnectionAcceptor(std::string name, ListeningSockets socket
   KVORUM_CHECK(stop_event_ >= 0 && poll_ >= 0, "cannot create a file descriptor for {}: {}", name_,
                std::strerror(errno));
   Watch(stop_event_);
-  for (const int fd : sockets_.fds()) {
-    Watch(fd);
-  }
+  Add(sockets_);
   thread_ = std::thread([this] { Run(); });
 }
 
@@ -91,6 +98,18 @@ ConnectionAcceptor::~ConnectionAcceptor() {
   }
   ::close(poll_);
   ::close(stop_event_);
+}
+
+void ConnectionAcceptor::Add(const ListeningSockets& sockets) const {
+  for (const int fd : sockets.fds()) {
+    Watch(fd);
+  }
+}
+
+void ConnectionAcceptor::Remove(const ListeningSockets& sockets) const {
+  for (const int fd : sockets.fds()) {
+    ::epoll_ctl(poll_, EPOLL_CTL_DEL, fd, nullptr);
+  }
 }
 
 void ConnectionAcceptor::Watch(int fd, uint32_t flags) const {

@@ -30,6 +30,9 @@ struct ConnectionLimits {
 // Returns the numeric address of the other end of `fd`, such as "10.0.0.1", or "?" if unknown.
 std::string PeerAddressOf(int fd);
 
+// Returns the port of this end of `fd`, or 0 if unknown.
+uint16_t LocalPortOf(int fd);
+
 // Accepts the connections of one listener and passes them to a handler. It replaces the listener of
 // gRPC 1.51, which stops accepting permanently once the process has run out of descriptors.
 // Connections over the limits are closed at once, so that the client tries another node. Owned by a
@@ -68,6 +71,11 @@ class ConnectionAcceptor {
   ConnectionAcceptor& operator=(const ConnectionAcceptor&) = delete;
 
   int port() const { return sockets_.port(); }
+
+  // Start and stop accepting on sockets that the caller owns. Any thread. A handler can still get a
+  // connection of removed sockets.
+  void Add(const ListeningSockets& sockets) const;
+  void Remove(const ListeningSockets& sockets) const;
 
  private:
   using SteadyTime = std::chrono::steady_clock::time_point;

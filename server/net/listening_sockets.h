@@ -19,6 +19,10 @@ class ListeningSockets {
   // fail, logs them.
   static absl::StatusOr<ListeningSockets> Open(std::string_view listener,
                                                const std::string& address);
+  // The same for a port that a PortKeeper must not keep open.
+  static absl::StatusOr<ListeningSockets> Bind(std::string_view listener,
+                                               const std::string& address);
+  ListeningSockets() = default;  // has no sockets
   ~ListeningSockets();
   ListeningSockets(ListeningSockets&& other) noexcept;
   ListeningSockets& operator=(ListeningSockets&& other) noexcept;
@@ -27,10 +31,6 @@ class ListeningSockets {
   uint16_t port() const { return port_; }
 
  private:
-  ListeningSockets() = default;
-  static absl::StatusOr<ListeningSockets> Bind(std::string_view listener,
-                                               const std::string& address);
-
   std::vector<int> fds_;
   uint16_t port_ = 0;
 };

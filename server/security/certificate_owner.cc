@@ -162,6 +162,10 @@ Reading<CertificateOwner> OwnerOf(const tls::Certificate& certificate,
   return {std::move(owner), ""};
 }
 
+bool NamesNobody(const tls::Certificate& certificate, const SecuritySettings& settings) {
+  return settings.naming.rules.empty() && FieldsOf(certificate, settings.principal_source).empty();
+}
+
 Reading<CertificateOwner> KafkaOwnerOf(const tls::Certificate& certificate,
                                        const SecuritySettings& settings) {
   return settings.kafka.naming.rules.empty()

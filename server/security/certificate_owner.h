@@ -26,7 +26,10 @@ struct CertificateOwner {
 Reading<CertificateOwner> OwnerOf(const tls::Certificate& certificate,
                                   const SecuritySettings& settings);
 
-// The same for a client of the Kafka listener. With kafka-principal-mapping-rules, the principal is
+// Returns true if `certificate` lacks the field from which OwnerOf takes the name.
+bool NamesNobody(const tls::Certificate& certificate, const SecuritySettings& settings);
+
+// OwnerOf for a client of the Kafka listener. With kafka-principal-mapping-rules, the principal is
 // the one that Kafka derives, and it has no role.
 Reading<CertificateOwner> KafkaOwnerOf(const tls::Certificate& certificate,
                                        const SecuritySettings& settings);

@@ -3,11 +3,15 @@ package etcd_test
 import (
 	"errors"
 	"fmt"
+	"io"
+	"net"
+	"os"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -84,14 +88,19 @@ func TestClientsOutlastAStartingMember(t *testing.T) {
 		m.Kill()
 	}
 	starting.Launch()
-	cluster.Eventually(t, "the member refuses a call that requires a leader", func() error {
-		_, err := pb.NewKVClient(client.ActiveConnection()).Range(clientv3.WithRequireLeader(ctx), &pb.RangeRequest{Key: fromKey})
-		if !errors.Is(rpctypes.Error(err), rpctypes.ErrNoLeader) {
-			return fmt.Errorf("got %v", err)
-		}
-		return nil
+	// gRPC's clients use the other members as long as a connection gets no answer.
+	var connection net.Conn
+	cluster.Eventually(t, "the member has bound its port", func() (err error) {
+		connection, err = net.Dial("tcp", starting.Address)
+		return err
 	})
+	defer connection.Close()
+	ok(connection.Write([]byte("GET /version HTTP/1.0\r\n\r\n")))(t)
+	cluster.Must(t, connection.SetReadDeadline(time.Now().Add(time.Second)))
+	requireEqual(t, "the member is silent", errors.Is(failure(io.ReadAll(connection)), os.ErrDeadlineExceeded), true)
+	cluster.Must(t, connection.SetReadDeadline(time.Now().Add(cluster.Timeout)))
 	c.Members[1].Launch()
+	requireMatch(t, string(ok(io.ReadAll(connection))(t)), "etcdserver")
 	// On a slow machine, the election can outlast the server's timeout.
 	for _, err := client.Put(ctx, "key", "value"); err != nil; _, err = client.Put(ctx, "key", "value") {
 		requireError(t, err, rpctypes.ErrTimeout)

@@ -88,7 +88,7 @@ ARROWS = {
     "server/etcd/gateway": (["server/base", "server/etcd/api", "server/net/http/handler.h", "etcd", "grpc/health/v1",
                              f"{TEXT}/utf8.h"], [r"<grpc"] + NO_ROCKSDB + NO_SPDLOG + NO_ASIO),
     "server/etcd/listener": (["server/base", "server/etcd/api", "server/etcd/gateway", "server/etcd/front",
-                              "server/net/http", "server/runtime"],
+                              "server/metadata", "server/net/http", "server/runtime"],
                              NO_IO_LIBRARIES + NO_ASIO),
     "server/offline": (["server/base", "server/config", "server/raft", "server/node", "storage", "storage/datadir",
                         "storage/rocksdb", "kvorum/v1", TEXT], NO_IO_LIBRARIES),

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -43,12 +44,17 @@ enum class Method {
   kHealth,
 };
 
+// Returns the name of a method in metrics and logs, such as "etcd/LeaseGrant".
+std::string_view LabelOf(Method method);
+
 struct CallHead {
   Method method = Method::kHealth;
-  std::string token;             // empty if the call has none
-  std::string principal;         // of the client's certificate; empty if there is none
-  std::string address;           // the client's host, without the port
+  std::string token = {};        // empty if the call has none
+  std::string principal = {};    // of the client's certificate; empty if that names nobody
+  std::string address = {};      // the client's host, without the port
   bool requires_leader = false;  // the call has the header "hasleader"
+  int32_t port = 0;              // the tenant's own port, without the offset; 0 for the main one
+  bool has_own_issuer = false;   // the certificate is from the client CA of that port's tenant
 };
 
 // The response side of one call. Its functions never call the Call before they return.

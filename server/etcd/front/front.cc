@@ -130,6 +130,8 @@ std::shared_ptr<Call> Front::Open(CallHead head, CallSink& sink) {
                     : StartCall(*context_, &MakeDeferredCall, head, {}, sink);
 }
 
+const Member& Front::member() const { return context_->member; }
+
 void Front::OnFacts(std::vector<Fact> facts) {
   Member& member = context_->member;
   const CommittedView before = member.view;

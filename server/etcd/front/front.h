@@ -12,6 +12,7 @@
 namespace kvorum::etcd {
 
 struct Context;
+struct Member;
 
 // One tenant's activity on this member, for the metrics.
 struct TenantActivity {
@@ -41,6 +42,7 @@ class Front final : public Service {
   std::shared_ptr<Call> Open(CallHead head, CallSink& sink) override;
   void OnFacts(std::vector<Fact> facts);
 
+  const Member& member() const;
   std::vector<TenantActivity> DescribeTenants() const;
 
  private:

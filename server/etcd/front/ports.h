@@ -16,6 +16,7 @@
 #include "server/base/one_way_flag.h"
 #include "server/base/time.h"
 #include "server/etcd/api/call.h"
+#include "server/metadata/access/authorization.h"
 #include "server/metadata/metadata_image.h"
 #include "server/publish/committed_state.h"
 #include "server/publish/freshness.h"
@@ -32,6 +33,11 @@ struct FrontConfig {
   int64_t slice = 1'000;
   size_t budget_bytes = size_t{256} << 20;  // for calls, for responses and for watches
   BudgetRegistry* budgets = nullptr;        // optional
+  DenialObserver* denials = nullptr;  // optional
+  // The range of the tenants' own ports, or zeros, and this member's offset from it.
+  int32_t first_tenant_port = 0;
+  int32_t last_tenant_port = 0;
+  int32_t port_offset = 0;
 };
 
 // The parts of a committed image that the front needs. It holds no others, so that the node can

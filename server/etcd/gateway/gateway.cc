@@ -36,7 +36,9 @@ CallHead HeadOf(const http::Request& request, Method method, bool is_json) {
       .token = std::string(token),
       .principal = request.peer().principal,
       .address = request.peer().address,
-      .requires_leader = request.Find(is_json ? "grpc-metadata-hasleader" : "hasleader") == "true"};
+      .requires_leader = request.Find(is_json ? "grpc-metadata-hasleader" : "hasleader") == "true",
+      .port = request.peer().port,
+      .has_own_issuer = request.peer().has_own_issuer};
 }
 
 // Parses gRPC's form of a timeout, such as "300m". Returns zero for an empty text.

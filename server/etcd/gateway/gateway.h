@@ -10,9 +10,6 @@
 
 namespace kvorum::etcd {
 
-// Returns the name of a method in etcd's schema, such as "LeaseGrant", or "Health".
-std::string_view NameOf(Method method);
-
 // Translates gRPC and etcd's JSON API into the calls of a Service, and answers the version and the
 // health checks. Only the etcd loop may use it.
 class Gateway final : public http::Handler {

@@ -13,7 +13,6 @@
 #include "etcd/rpc.pb.h"
 #include "grpc/health/v1/health.pb.h"
 #include "server/base/check.h"
-#include "server/etcd/gateway/gateway.h"
 
 namespace kvorum::etcd {
 namespace {
@@ -180,12 +179,6 @@ std::string DescribeUnknownMethod(std::string_view path) {
   return std::ranges::count(kRoutes, service, &Route::service) == 0
              ? fmt::format("unknown service {}", service)
              : fmt::format("unknown method {} for service {}", path.substr(slash + 1), service);
-}
-
-std::string_view NameOf(Method method) {
-  return method == Method::kHealth
-             ? "Health"
-             : std::ranges::find(kRoutes, std::optional(method), &Route::method)->name;
 }
 
 }  // namespace kvorum::etcd

@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "server/base/mutex.h"
+#include "server/base/status_macros.h"
 #include "server/base/worker_pool.h"
-#include "server/etcd/gateway/gateway.h"
+#include "server/etcd/listener/port_opener.h"
 #include "server/runtime/clock.h"
 
 namespace kvorum::etcd {
@@ -30,18 +32,6 @@ RequestClass ClassOf(Method method) {
   }
 }
 
-// Returns the method's label in the metrics. It is never freed.
-std::string_view LabelOf(Method method) {
-  static const auto* const labels = [] {
-    auto* all = new std::vector<std::string>();
-    for (int i = 0; i <= static_cast<int>(Method::kHealth); ++i) {
-      all->push_back("etcd/" + std::string(NameOf(static_cast<Method>(i))));
-    }
-    return all;
-  }();
-  return (*labels)[static_cast<size_t>(method)];
-}
-
 }  // namespace
 
 class EtcdListener::Loop final : public CommitListener, private Backend, private Host {
@@ -55,11 +45,13 @@ class EtcdListener::Loop final : public CommitListener, private Backend, private
   ~Loop() override { Stop(); }
 
   absl::Status Listen(const std::string& address) {
+    KVORUM_RETURN_IF_ERROR(server_.Listen(address, front_));
     server_.Post([this] {
+      ports_.emplace(server_);
       front_.Start();
       Refresh();
     });
-    return server_.Listen(address, front_);
+    return absl::OkStatus();
   }
 
   void Stop() {
@@ -92,7 +84,12 @@ class EtcdListener::Loop final : public CommitListener, private Backend, private
     }
     facts_.clear();
     if (!is_posted) {
-      server_.Post([this] { front_.OnFacts(TakeFacts()); });
+      server_.Post([this] {
+        front_.OnFacts(TakeFacts());
+        if (ports_.has_value()) {
+          ports_->Update(front_.member());
+        }
+      });
     }
   }
 
@@ -121,6 +118,8 @@ class EtcdListener::Loop final : public CommitListener, private Backend, private
       }
       facts_.emplace_back(std::move(voters));
     });
+    ports_->Retry();
+    ports_->Update(front_.member());
     std::vector<TenantActivity> activity = front_.DescribeTenants();
     const MutexLock lock(mutex_);
     activity_.swap(activity);
@@ -179,6 +178,7 @@ class EtcdListener::Loop final : public CommitListener, private Backend, private
   // The tasks that are left in the server own only calls that have ended.
   Server server_;
   Front front_;
+  std::optional<PortOpener> ports_;  // absent until the main port is bound
   WorkerPool hashing_{1};
 };
 

@@ -28,7 +28,7 @@ class EtcdListener {
   EtcdListener& operator=(const EtcdListener&) = delete;
 
   CommitListener& feed();
-  // Opens the port. `address` is host:port.
+  // Binds the main port, which serves once the node has caught up. `address` is host:port.
   absl::Status Listen(const std::string& address);
   // Ends the streams, and gives the other calls a moment to finish. Idempotent.
   void Stop();

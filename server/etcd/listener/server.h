@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "server/etcd/api/call.h"
@@ -13,12 +14,13 @@
 
 namespace kvorum::etcd {
 
-// Owns the etcd loop and the port, and passes each call to a Service.
-// Life: construct, which starts the loop; Listen; Stop; destroy the Service; destroy.
+// Owns the etcd loop and the ports, and passes each call to a Service.
+// Life: construct, which starts the loop; Listen; Serve; Stop; destroy the Service; destroy.
 class Server {
  public:
   using Task = http::Server::Task;
   using Numbers = http::Server::Numbers;
+  using Port = http::Server::Port;
 
   struct Options {
     SecuritySettings security;                              // names the owners of certificates
@@ -33,11 +35,13 @@ class Server {
 
   explicit Server(const Options& options);
 
-  // Opens the port. `address` is host:port, and `service` must live until Stop returns.
+  // Binds the main port. `address` is host:port, and `service` must live until Stop returns.
   // REQUIRES: no earlier call has succeeded.
   absl::Status Listen(const std::string& address, Service& service);
+  // See http::Server::Serve. Only on the loop.
+  std::vector<std::string> Serve(const std::vector<Port>& ports) { return http_.Serve(ports); }
   uint16_t port() const { return http_.port(); }
-  // Closes the port, ends streams and waits for locks with UNAVAILABLE, and gives the other calls
+  // Closes the ports, ends streams and waits for locks with UNAVAILABLE, and gives the other calls
   // Limits::shutdown to finish. When it returns, every call has ended and the loop has stopped, so
   // later tasks never run. Idempotent; not on the loop.
   void Stop() { http_.Stop(); }

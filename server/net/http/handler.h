@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <span>
 #include <string>
@@ -20,8 +21,10 @@ struct Header {
 using Headers = std::span<const Header>;
 
 struct Peer {
-  std::string address;    // without the port
-  std::string principal;  // of the client's certificate; empty if there is none
+  std::string address;          // without the port
+  std::string principal = {};   // of the client's certificate; empty if that names nobody
+  int32_t port = 0;             // the label of the server's port
+  bool has_own_issuer = false;  // the certificate is from that port's own CA
 };
 
 // The head of a request. It is valid only during Handler::Open.

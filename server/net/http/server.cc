@@ -14,6 +14,7 @@
 #include <ctime>
 #include <future>
 #include <list>
+#include <map>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -74,14 +75,46 @@ class Server::Loop {
 
   absl::Status Listen(const std::string& address, Handler& handler) {
     const std::string setting = options_.name + "-listener";
-    KVORUM_ASSIGN_OR_RETURN(ListeningSockets sockets, ListeningSockets::Open(setting, address));
-    port_ = sockets.port();
+    KVORUM_ASSIGN_OR_RETURN(main_sockets_, ListeningSockets::Open(setting, address));
+    port_ = main_sockets_.port();
+    host_ = address.substr(0, address.rfind(':'));
     // Admission limits the connections, and the acceptor leaves descriptors for storage and peers.
     acceptor_ = std::make_unique<ConnectionAcceptor>(
-        setting, std::move(sockets),
+        setting, ListeningSockets(),
         ConnectionLimits{.connections = INT32_MAX, .kept_descriptors = options_.evicts ? 0 : 256},
         [this, &handler](int fd) { OnAccepted(fd, handler); });
     return absl::OkStatus();
+  }
+
+  std::vector<std::string> Serve(const std::vector<Port>& ports) {
+    std::vector<std::string> problems;
+    if (acceptor_ == nullptr) {
+      return problems;  // the server is stopping
+    }
+    std::map<uint16_t, OpenPort> before = std::exchange(ports_, {});
+    for (const Port& port : ports) {
+      const uint16_t number = port.number == 0 ? port_ : port.number;
+      if (before.contains(number)) {
+        ports_.insert(before.extract(number));
+      } else if (const absl::Status status = Open(number); !status.ok()) {
+        problems.push_back(MessageOf(status));
+        continue;
+      }
+      std::shared_ptr<const PortRules>& rules = ports_.at(number).rules;
+      if (rules == nullptr || rules->port != port) {
+        rules = std::make_shared<const PortRules>(port);
+      }
+    }
+    for (const auto& [number, gone] : before) {
+      acceptor_->Remove(number == port_ ? main_sockets_ : gone.sockets);
+    }
+    for (const Client& client : clients_) {
+      if (const auto at = ports_.find(client.port);
+          at == ports_.end() || at->second.rules != client.rules) {
+        client.connection->Close("");
+      }
+    }
+    return problems;
   }
 
   uint16_t port() const { return port_; }
@@ -90,8 +123,10 @@ class Server::Loop {
     if (!thread_.joinable()) {
       return;
     }
-    acceptor_.reset();
     Post([this] {
+      acceptor_.reset();
+      ports_.clear();
+      main_sockets_ = ListeningSockets();
       stop_deadline_ = ReadSteadyTime() + options_.limits.shutdown;
       for (const Client& client : clients_) {
         client.connection->Shutdown();
@@ -116,7 +151,22 @@ class Server::Loop {
   }
 
  private:
+  struct PortRules {
+    explicit PortRules(Port of)
+        : port(std::move(of)),
+          authorities(tls::ParseCertificates(port.client_ca)
+                          .value.value_or(std::vector<tls::Certificate>())) {}
+
+    Port port;
+    std::vector<tls::Certificate> authorities;
+  };
+  struct OpenPort {
+    ListeningSockets sockets;  // empty for the main port
+    std::shared_ptr<const PortRules> rules;
+  };
   struct Client {
+    uint16_t port = 0;
+    std::shared_ptr<const PortRules> rules;
     std::shared_ptr<Connection> connection;
     std::string address;
     std::string owner;  // in the budgets: the certificate's principal, or else the address
@@ -158,8 +208,29 @@ class Server::Loop {
     }
   }
 
+  absl::Status Open(uint16_t number) {
+    ListeningSockets sockets;
+    if (number != port_) {
+      KVORUM_ASSIGN_OR_RETURN(
+          sockets, ListeningSockets::Bind("the port", fmt::format("{}:{}", host_, number)));
+    }
+    acceptor_->Add(number == port_ ? main_sockets_ : sockets);
+    ports_[number].sockets = std::move(sockets);
+    return absl::OkStatus();
+  }
+
   void Admit(int fd, Handler& handler) {
     Client client;
+    client.port = LocalPortOf(fd);
+    const auto port = ports_.find(client.port);
+    if (port == ports_.end()) {
+      ::close(fd);
+      return;
+    }
+    client.rules = port->second.rules;
+    if (!client.rules->authorities.empty()) {
+      client.ticket.own_authorities = {client.rules, &client.rules->authorities};
+    }
     client.owner = client.address = PeerAddressOf(fd);
     absl::StatusOr<SslHandle> tls =
         admission_.Accept(client.address, ReadSteadyTime(), client.ticket);
@@ -177,8 +248,9 @@ class Server::Loop {
     connection_count_ = std::ssize(clients_);
     at->connection = std::make_shared<Connection>(
         *std::move(socket), *std::move(tls),
-        Session::Context{
-            .handler = handler, .limits = options_.limits, .peer = {.address = at->address}},
+        Session::Context{.handler = handler,
+                         .limits = options_.limits,
+                         .peer = {.address = at->address, .port = at->rules->port.label}},
         buffers_,
         Connection::Callbacks{
             .on_ready = [this, at](Peer& peer) { return Identify(*at, peer); },
@@ -188,15 +260,26 @@ class Server::Loop {
   }
 
   absl::Status Identify(Client& client, Peer& peer) {
+    std::optional<tls::Certificate> certificate;
     if (const SSL* tls = client.connection->stream().tls()) {
-      KVORUM_ASSIGN_OR_RETURN(const auto certificate, admission_.Verify(*tls, client.ticket));
-      if (certificate.has_value()) {
-        const Reading<CertificateOwner> owner = OwnerOf(*certificate, options_.security);
-        if (!owner.value.has_value()) {
-          return InvalidRequest(owner.why);
-        }
-        client.owner = peer.principal = owner.value->principal;
+      KVORUM_ASSIGN_OR_RETURN(certificate, admission_.Verify(*tls, client.ticket));
+    }
+    if (!certificate.has_value()) {
+      if (client.rules->port.requires_certificate) {
+        return InvalidRequest(
+            fmt::format("the port {} needs TLS with a client certificate", client.port));
       }
+    } else if (client.ticket.has_own_issuer) {
+      peer.has_own_issuer = true;
+      if (!certificate->common_names.empty()) {
+        peer.principal = "User:" + certificate->common_names.back();  // as Go chooses
+      }
+    } else if (!NamesNobody(*certificate, options_.security)) {
+      const Reading<CertificateOwner> owner = OwnerOf(*certificate, options_.security);
+      if (!owner.value.has_value()) {
+        return InvalidRequest(owner.why);
+      }
+      client.owner = peer.principal = owner.value->principal;
     }
     client.is_ready = true;
     return admission_.EndLogin({.name = client.owner}, client.ticket);
@@ -278,7 +361,10 @@ class Server::Loop {
   Connection::Buffers buffers_;
   asio::io_context io_{1};
   asio::steady_timer tick_timer_{io_};
+  ListeningSockets main_sockets_;
+  std::map<uint16_t, OpenPort> ports_;  // that are served, by number
   std::unique_ptr<ConnectionAcceptor> acceptor_;
+  std::string host_;
   uint16_t port_ = 0;
   std::list<Client> clients_;
   TimePoint stop_deadline_ = kNever;
@@ -298,6 +384,10 @@ Server::~Server() { Stop(); }
 
 absl::Status Server::Listen(const std::string& address, Handler& handler) {
   return loop_->Listen(address, handler);
+}
+
+std::vector<std::string> Server::Serve(const std::vector<Port>& ports) {
+  return loop_->Serve(ports);
 }
 
 uint16_t Server::port() const { return loop_->port(); }

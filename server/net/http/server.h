@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -19,7 +20,7 @@
 
 namespace kvorum::http {
 
-// Serves HTTP/1.1 and HTTP/2 on one port, on a thread of its own, the loop.
+// Serves HTTP/1.1 and HTTP/2 on a set of ports, on a thread of its own, the loop.
 class Server {
  public:
   using Task = absl::AnyInvocable<void()>;
@@ -43,6 +44,16 @@ class Server {
     std::function<void(std::optional<Validity>)> on_first_expiry = nullptr;
   };
 
+  // A port on the host of the main port. The default is the main port itself.
+  struct Port {
+    uint16_t number = 0;
+    int32_t label = 0;           // becomes Peer::port
+    std::string client_ca = {};  // in PEM; it is trusted on this port, beside the server's CA
+    bool requires_certificate = false;
+
+    friend bool operator==(const Port&, const Port&) = default;
+  };
+
   struct Numbers {
     int64_t connections = 0;
     int64_t rejections = 0;  // connections that were refused or cut off, since the start
@@ -57,13 +68,17 @@ class Server {
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
 
-  // Opens the port. `address` is host:port, and `handler` must live until Stop returns.
-  // REQUIRES: no earlier call has succeeded.
+  // Binds the main port, whose connections wait in the kernel until Serve. `address` is host:port,
+  // and `handler` must live until Stop returns. REQUIRES: no earlier call has succeeded.
   absl::Status Listen(const std::string& address, Handler& handler);
-  // Returns the port that Listen opened.
+  // Accepts connections on exactly these ports, and closes those of the ports that have changed or
+  // gone. Returns an error message for each port that cannot be bound. Only on the loop.
+  // REQUIRES: Listen has succeeded.
+  std::vector<std::string> Serve(const std::vector<Port>& ports);
+  // Returns the port that Listen bound.
   uint16_t port() const;
-  // Closes the port, gives open requests Limits::shutdown to finish, cancels the rest, and ends the
-  // loop. Tasks that have not run by then are dropped. Idempotent; not on the loop.
+  // Closes the ports, gives open requests Limits::shutdown to finish, cancels the rest, and ends
+  // the loop. Tasks that have not run by then are dropped. Idempotent; not on the loop.
   void Stop();
 
   // Runs `task` on the loop. Any thread. The loop polls the sockets between a task and those that

@@ -46,6 +46,9 @@ type Cluster struct {
 	Members []*Member
 	t       TB
 	links   links
+
+	firstTenantPort int
+	ports           map[string]int // by tenant
 }
 
 // Member is one server. Its addresses survive restarts.
@@ -53,8 +56,10 @@ type Member struct {
 	*Process
 	ID      int
 	Address string // of etcd's API
-	cluster *Cluster
-	stopped bool // by the test
+	// PortOffset is added to the ports of tenants.
+	PortOffset int
+	cluster    *Cluster
+	stopped    bool // by the test
 
 	native, web, peer, advertisedPeer string
 }
@@ -64,17 +69,18 @@ func Start(t TB, options Options) *Cluster {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "kvorum-test-")
 	Must(t, err)
-	c := &Cluster{Options: options, Dir: dir, t: t}
+	c := &Cluster{Options: options, Dir: dir, t: t, ports: map[string]int{}}
 	t.Cleanup(c.remove)
 	if c.Size == 0 {
 		c.Size = 3
 	}
+	c.firstTenantPort = freeRange(t, c.Size*tenantPorts)
 	if c.TLS {
 		c.run(Command(filepath.Join(Programs, "kvorumctl"), "tls", "dev-certificates", c.Certificates(""), "--users=alice,bob"))
 	}
 	for id := 1; id <= c.Size; id++ {
 		m := &Member{ID: id, Address: FreeAddress(t), cluster: c, native: FreeAddress(t), web: FreeAddress(t), peer: FreeAddress(t)}
-		m.advertisedPeer = m.peer
+		m.advertisedPeer, m.PortOffset = m.peer, (id-1)*tenantPorts
 		if c.Links {
 			m.advertisedPeer = c.links.relayTo(t, m)
 		}
@@ -171,11 +177,15 @@ func (c *Cluster) Ctl(args ...string) string {
 	return c.run(c.CtlCommand(args...))
 }
 
-// CreateTenant returns when all members know the new tenant.
+// CreateTenant returns when all members serve the new tenant. Beside the anonymous tenant that Start
+// creates, it gets a port of its own.
 func (c *Cluster) CreateTenant(name, principal string, flags ...string) {
 	c.t.Helper()
+	if !c.NoTenant && name != Tenant {
+		flags = append([]string{c.OwnPort(name)}, flags...)
+	}
 	c.Ctl(append([]string{"tenant", "create", name, "--principal", principal}, flags...)...)
-	c.AwaitHealthy()
+	c.AwaitPort(name)
 }
 
 // File writes a file into the cluster's directory, and returns its path.

@@ -1,0 +1,71 @@
+#include "server/etcd/listener/port_opener.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+#include <vector>
+
+#include "server/base/log.h"
+#include "server/metadata/tenants/tenant.h"
+
+namespace kvorum::etcd {
+namespace {
+
+// Returns why this member must not open the tenant's port, or an empty string.
+std::string FindPortProblem(const FrontConfig& config, std::optional<int32_t> registered_offset,
+                            const v1::TenantRecord& tenant) {
+  if (tenant.port() < config.first_tenant_port || tenant.port() > config.last_tenant_port) {
+    return fmt::format("the port {} of tenant {} stays closed; add it to etcd-tenant-ports",
+                       tenant.port(), tenant.name());
+  }
+  if (registered_offset.value_or(config.port_offset) != config.port_offset) {
+    return fmt::format(
+        "the tenants' ports stay closed, because their clients would reach other tenants; set "
+        "etcd-port-offset to {} again",
+        *registered_offset);
+  }
+  return "";
+}
+
+}  // namespace
+
+void PortOpener::Update(const Member& member) {
+  const TenantsImage& image = *member.view.tenants;
+  const FrontConfig& config = member.config;
+  const EtcdMember* self = image.members.Find(config.node_id.value());
+  const std::optional<int32_t> offset = self == nullptr ? std::nullopt : self->port_offset;
+  if (!member.has_caught_up ||
+      (is_done_ && settings_hash_ == image.settings_hash && registered_offset_ == offset)) {
+    return;
+  }
+  is_done_ = true;
+  settings_hash_ = image.settings_hash;
+  registered_offset_ = offset;
+  std::vector<Server::Port> ports(1);
+  std::set<std::string> problems;
+  for (const auto& [number, id] : image.by_port) {
+    const v1::TenantRecord& tenant = *image.Find(id)->settings;
+    Server::Port port{.client_ca = tenant.client_ca(),
+                      .requires_certificate = tenant.requires_certificate()};
+    if (number == tenants::kMainPort) {
+      ports.front() = std::move(port);
+    } else if (std::string problem = FindPortProblem(config, offset, tenant); !problem.empty()) {
+      problems.insert(std::move(problem));
+    } else if (offset.has_value()) {
+      port.label = number;
+      port.number = static_cast<uint16_t>(number + *offset);
+      ports.push_back(std::move(port));
+    }
+  }
+  for (std::string& problem : server_.Serve(ports)) {
+    problems.insert(std::move(problem));
+  }
+  for (const std::string& problem : problems) {
+    if (!problems_.contains(problem)) {
+      LogLine(LogLevel::kError, "etcd", problem);
+    }
+  }
+  problems_ = std::move(problems);
+}
+
+}  // namespace kvorum::etcd

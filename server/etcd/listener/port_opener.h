@@ -1,0 +1,32 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "server/etcd/front/member.h"
+#include "server/etcd/listener/server.h"
+
+namespace kvorum::etcd {
+
+// Makes the server accept connections on the main port and on the tenants' own ports, once the
+// member has caught up. Until then, clients use the other members. Etcd loop only.
+class PortOpener {
+ public:
+  explicit PortOpener(Server& server) : server_(server) {}
+
+  // Follows the member's image. It is cheap if the tenants' settings are unchanged.
+  void Update(const Member& member);
+  // Lets the next update try again to open the ports that have failed.
+  void Retry() { is_done_ = is_done_ && problems_.empty(); }
+
+ private:
+  Server& server_;
+  bool is_done_ = false;  // the ports follow `settings_hash_` and `registered_offset_`
+  uint64_t settings_hash_ = 0;
+  std::optional<int32_t> registered_offset_;
+  std::set<std::string> problems_;  // that were logged, and still exist
+};
+
+}  // namespace kvorum::etcd
