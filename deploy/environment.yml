@@ -31,6 +31,7 @@ dependencies:
   - asio=1.36
   - libboost-headers=1.91
   - libnghttp2=1.68
+  - libxcrypt=4.4
   - gtest=1.17
   - gmock=1.17
   - benchmark=1.9

@@ -35,7 +35,7 @@ build=(
     libgrpc++-dev protobuf-compiler-grpc libprotobuf-dev protobuf-compiler
     libabsl-dev librocksdb-dev libspdlog-dev libfmt-dev libcli11-dev prometheus-cpp-dev libxxhash-dev
     libjemalloc-dev libtomlplusplus-dev libssl-dev nlohmann-json3-dev
-    libasio-dev libboost-dev libnghttp2-dev zlib1g-dev libre2-dev libgtest-dev libgmock-dev libbenchmark-dev
+    libasio-dev libboost-dev libcrypt-dev libnghttp2-dev zlib1g-dev libre2-dev libgtest-dev libgmock-dev libbenchmark-dev
 )
 in_conda=0
 if [[ -e ${CONDA_PREFIX:-/nonexistent}/include/grpcpp/grpcpp.h && -e $CONDA_PREFIX/include/rocksdb/db.h ]]; then

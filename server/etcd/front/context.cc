@@ -14,7 +14,7 @@ Context::Context(FrontConfig config, Backend& backend, Host& loop, Random genera
       watch_budget(
           {"etcd_watches", "watches of the etcd listener", 1'000'000, member.config.budget_bytes},
           member.config.budgets),
-      login_budget({"etcd_admissions", "calls of the etcd listener without a tenant", 1'000,
+      login_budget({"etcd_admissions", "calls of the etcd listener without a tenant", 100'000,
                     size_t{32} << 20},
                    member.config.budgets),
       snapshot_budget({"etcd_snapshots", "downloads of a tenant's snapshot", 4},

@@ -12,6 +12,7 @@
 #include "server/etcd/front/access.h"
 #include "server/etcd/front/barrier_rounds.h"
 #include "server/etcd/front/member.h"
+#include "server/etcd/front/password_checks.h"
 #include "server/etcd/front/pending_writes.h"
 #include "server/etcd/front/ports.h"
 #include "server/etcd/front/scheduler.h"
@@ -50,6 +51,7 @@ struct Context {
   Random random;
   Member member;
   Access access{member};
+  PasswordChecks passwords{host};
   // The tenant is the owner in these, and the address is for callers without one.
   Budget call_budget;
   Budget response_budget;
