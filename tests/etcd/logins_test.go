@@ -6,12 +6,23 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync"
+	"syscall"
 	"testing"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/concurrency"
 	"kvorum.invalid/kvorum.git/tests/etcd/cluster"
 )
+
+func tokenOf(t *testing.T, m *cluster.Member, user, password string) string {
+	t.Helper()
+	request := &pb.AuthenticateRequest{Name: user, Password: password}
+	return ok(pb.NewAuthClient(dial(t, m, false).connection).Authenticate(bounded(t), request))(t).Token
+}
 
 // postJSON returns the status and the body of a JSON call. The headers alternate between names and values.
 func postJSON(t *testing.T, m *cluster.Member, path, body string, headers ...string) string {
@@ -25,6 +36,80 @@ func postJSON(t *testing.T, m *cluster.Member, path, body string, headers ...str
 	return fmt.Sprint(response.StatusCode, " ", string(ok(io.ReadAll(response.Body))(t)))
 }
 
+// requireEvent writes a key until that succeeds, and waits for its event.
+func requireEvent(t *testing.T, writer *clientv3.Client, events clientv3.WatchChan, key, value string) {
+	t.Helper()
+	cluster.Eventually(t, "a write succeeds", func() error { return failure(writer.Put(bounded(t), key, value)) })
+	for response := range events {
+		cluster.Must(t, response.Err())
+		if count := len(response.Events); count > 0 && string(response.Events[count-1].Kv.Value) == value {
+			return
+		}
+	}
+	t.Fatalf("the watch has ended before the event %q", value)
+}
+
+func TestALoginOutlastsProvisioningAndRestarts(t *testing.T) {
+	t.Parallel()
+	c, ctx := cluster.Start(t, cluster.Options{NoTenant: true}), bounded(t)
+	client := addTenant(c, "app")
+	token := tokenOf(t, c.Members[0], "app", passwordOf("app"))
+	requireMatch(t, token, `\.9223372036854775807\.`) // its expiry
+	session := ok(concurrency.NewSession(client, concurrency.WithTTL(120)))(t)
+	lock := concurrency.NewMutex(session, "lock")
+	cluster.Must(t, lock.Lock(ctx))
+	events := client.Watch(ctx, "key", clientv3.WithRev(1))
+	plain := openWatch(t, client, &pb.WatchCreateRequest{Key: []byte("key"), StartRevision: 1})
+
+	history := c.Ctl("history", "--kind=tenant")
+	changeTenant(c, "bind", "app", "--principal=User:app", passwordFlag(c, "app"))
+	requireEqual(t, "the history after the same password", c.Ctl("history", "--kind=tenant"), history)
+	requireEvent(t, client, events, "key", "provisioned")
+	requireEqual(t, "events of a stream that is never reopened", len(ok(plain.Recv())(t).Events), 1)
+
+	for _, m := range c.Members {
+		m.Stop(syscall.SIGTERM)
+		m.Launch()
+		c.AwaitHealthy()
+	}
+	requireEvent(t, client, events, "key", "rolled")
+	c.Restart(syscall.SIGKILL)
+	requireEvent(t, client, events, "key", "restarted")
+	requireEqual(t, "the lock is held", ok(client.Txn(ctx).If(lock.IsOwner()).Commit())(t).Succeeded, true)
+	requireMatch(t, postJSON(t, c.Members[1], "kv/put", `{"key":"YQ=="}`, "Authorization", token), `^200 `)
+
+	// A token does not come back with its password.
+	changeTenant(c, "bind", "app", "--principal=User:app", "--password-file="+c.File("other", "other"))
+	changeTenant(c, "bind", "app", "--principal=User:app", passwordFlag(c, "app"))
+	requireMatch(t, postJSON(t, c.Members[1], "kv/put", `{"key":"YQ=="}`, "Authorization", token), `^401 .*"error":"etcdserver: invalid auth token"`)
+}
+
+func TestManyLoginsWaitForTheirTurn(t *testing.T) {
+	t.Parallel()
+	c, ctx := cluster.Start(t, cluster.Options{Size: 1, NoTenant: true}), bounded(t)
+	addTenant(c, "noisy")
+	addTenant(c, "quiet")
+	auth := pb.NewAuthClient(dial(t, c.Members[0], false).connection)
+	const count = 1500
+	results := make(chan error, count)
+	var logins sync.WaitGroup
+	for i := range count {
+		password := []string{passwordOf("noisy"), "wrong"}[i%2]
+		logins.Go(func() {
+			results <- failure(auth.Authenticate(ctx, &pb.AuthenticateRequest{Name: "noisy", Password: password}))
+		})
+	}
+	outcomes := map[error]int{rpctypes.Error(<-results): 1}
+	ok(auth.Authenticate(ctx, &pb.AuthenticateRequest{Name: "quiet", Password: passwordOf("quiet")}))(t)
+	requireEqual(t, "another tenant's login overtakes the queue", len(results) < count*3/4, true)
+	logins.Wait()
+	for close(results); len(results) > 0; {
+		outcomes[rpctypes.Error(<-results)]++
+	}
+	requireEqual(t, "logins that succeeded", outcomes[nil], count/2)
+	requireEqual(t, "logins with a wrong password", outcomes[rpctypes.ErrAuthFailed], count/2)
+}
+
 func TestProbesAndForeignHeaders(t *testing.T) {
 	t.Parallel()
 	m := cluster.Start(t, cluster.Options{Etcd: *onEtcd, Size: 1}).Members[0]
@@ -35,6 +120,7 @@ func TestProbesAndForeignHeaders(t *testing.T) {
 		ok(io.WriteString(connection, probe))(t)
 		requireMatch(t, string(ok(io.ReadAll(connection))(t)), `^HTTP/1\.. 200 `)
 	}
+	requireMatch(t, postJSON(t, m, "kv/put", `{"key":"YQ=="}`, "Authorization", "Basic cHJveHk6c2VjcmV0"), `^200 `)
 	requireMatch(t, postJSON(t, m, "watch", `{"create_request":{"key":"YQ=="}}`, "Grpc-Timeout", "300m"),
 		`(?s)^200 .*"created":true.*"code":4,"message":"context deadline exceeded"`)
 	requireMatch(t, postJSON(t, m, "kv/range", `{"key":"YQ=="}`, "Grpc-Timeout", "5"), `^400 .*invalid grpc-timeout: 5`)

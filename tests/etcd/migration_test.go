@@ -83,7 +83,7 @@ func saveSnapshot(t *testing.T, from *cluster.Cluster) string {
 // keepTenantBusy writes to another tenant. The returned function stops that, and checks that no write failed.
 func keepTenantBusy(t *testing.T, c *cluster.Cluster) (stop func()) {
 	c.CreateTenant("busy", "User:busy", "--password-file", c.File("password", "sesame"))
-	client := c.Client(clientv3.Config{Username: "busy", Password: "sesame"})
+	client := c.Client(clientv3.Config{Endpoints: cluster.URLs(c.MembersOf("busy")...), Username: "busy", Password: "sesame"})
 	ctx := bounded(t)
 	revision := ok(client.Put(ctx, "many/0", ""))(t).Header.Revision
 	running, cancel := context.WithCancel(ctx)
@@ -186,8 +186,8 @@ func TestMigrationChangesNothingIfRefusedOrDry(t *testing.T) {
 	fillForMigration(t, client)
 	good := saveSnapshot(t, c)
 	file := ok(os.ReadFile(good))(t)
-	c.Ctl("tenant", "create", "small", "--max-bytes=1MiB")
-	c.Ctl("tenant", "create", "one-lease", "--max-leases=1")
+	c.Ctl("tenant", "create", "small", c.OwnPort("small"), "--max-bytes=1MiB")
+	c.Ctl("tenant", "create", "one-lease", c.OwnPort("one-lease"), "--max-leases=1")
 	c.Ctl("backup", "save", filepath.Join(c.Dir, "backup"))
 	before, history := readContents(t, client), c.Ctl("history", "--kind=tenant")
 

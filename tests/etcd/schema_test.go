@@ -108,10 +108,16 @@ var etcdErrors = map[string]error{
 	"AuthNotEnabled": rpctypes.ErrGRPCAuthNotEnabled, "InvalidAuthToken": rpctypes.ErrGRPCInvalidAuthToken,
 	"PermissionDenied": rpctypes.ErrGRPCPermissionDenied, "NoLeader": rpctypes.ErrGRPCNoLeader,
 	"LeaderChanged": rpctypes.ErrGRPCLeaderChanged, "Stopped": rpctypes.ErrGRPCStopped, "Timeout": rpctypes.ErrGRPCTimeout,
+	"InvalidAuthChange": rpctypes.ErrGRPCInvalidAuthMgmt, "RootUserMissing": rpctypes.ErrGRPCRootUserNotExist,
+	"RootRoleMissing": rpctypes.ErrGRPCRootRoleNotExist, "UserExists": rpctypes.ErrGRPCUserAlreadyExist,
+	"UserNotFound": rpctypes.ErrGRPCUserNotFound, "RoleEmpty": rpctypes.ErrGRPCRoleEmpty, "RoleExists": rpctypes.ErrGRPCRoleAlreadyExist,
+	"RoleNotFound": rpctypes.ErrGRPCRoleNotFound, "RoleNotGranted": rpctypes.ErrGRPCRoleNotGranted,
+	"PermissionNotGiven": rpctypes.ErrGRPCPermissionNotGiven, "PermissionNotGranted": rpctypes.ErrGRPCPermissionNotGranted,
 	"LockSessionExpired": concurrency.ErrSessionExpired, "ElectionNotLeader": concurrency.ErrElectionNotLeader,
 	"ElectionNoLeader": concurrency.ErrElectionNoLeader,
 
 	"RangeStreamSortOrder": nil, "RangeStreamFilters": nil, "WatchEmptyRange": nil, "WatchDuplicateId": nil, "MissingLeaderKey": nil,
+	"NoPasswordUser": nil, "PermissionsChanged": nil,
 }
 
 func TestErrorsEqualEtcds(t *testing.T) {

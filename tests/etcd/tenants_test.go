@@ -32,13 +32,19 @@ func passwordFlag(c *cluster.Cluster, user string) string {
 }
 
 func logIn(c *cluster.Cluster, user string) *clientv3.Client {
-	return c.Client(clientv3.Config{Username: user, Password: passwordOf(user)})
+	return c.Client(clientv3.Config{Endpoints: cluster.URLs(c.MembersOf(user)...), Username: user, Password: passwordOf(user)})
 }
 
 // addTenant creates a tenant for a user of the same name, and returns that user's client.
 func addTenant(c *cluster.Cluster, user string) *clientv3.Client {
 	c.CreateTenant(user, "User:"+user, passwordFlag(c, user))
 	return logIn(c, user)
+}
+
+// addOpenTenant creates an anonymous tenant on a port of its own, and returns a client.
+func addOpenTenant(c *cluster.Cluster, name string, flags ...string) *clientv3.Client {
+	c.CreateTenant(name, "User:ANONYMOUS", append(flags, c.OwnPort(name))...)
+	return clientOf(c, c.MembersOf(name)...)
 }
 
 // changeTenant runs `kvorumctl tenant`, and returns when all members have applied the change.
@@ -70,8 +76,8 @@ func openWatch(t *testing.T, client *clientv3.Client, request *pb.WatchCreateReq
 
 func TestTenantsAreIsolated(t *testing.T) {
 	t.Parallel()
-	c, ctx := cluster.Start(t, cluster.Options{}), bounded(t)
-	alice, bob, anonymous := addTenant(c, "alice"), addTenant(c, "bob"), c.Client(clientv3.Config{})
+	c, ctx := cluster.Start(t, cluster.Options{NoTenant: true}), bounded(t)
+	alice, bob, anonymous := addTenant(c, "alice"), addTenant(c, "bob"), addOpenTenant(c, "open")
 	grant := func(client *clientv3.Client, id int64) {
 		ok(clientv3.RetryLeaseClient(client).LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: id, TTL: 600}))(t)
 	}
@@ -195,7 +201,7 @@ func TestDiagnosticsHideValuesAndSecrets(t *testing.T) {
 
 func TestPasswordsAndTokens(t *testing.T) {
 	t.Parallel()
-	c, ctx := cluster.Start(t, cluster.Options{}), bounded(t)
+	c, ctx := cluster.Start(t, cluster.Options{NoTenant: true}), bounded(t)
 	anonymous := c.Client(clientv3.Config{})
 	requireError(t, failure(anonymous.Authenticate(ctx, "alice", "any")), rpctypes.ErrAuthNotEnabled)
 	alice := addTenant(c, "alice")

@@ -17,6 +17,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
@@ -145,6 +146,14 @@ func (e *endpoint) start(ctx context.Context, over wire, m method, requests ...p
 	return answers
 }
 
+// withToken adds a token to the calls of a context, unless it is empty.
+func withToken(ctx context.Context, token string) context.Context {
+	if token == "" {
+		return ctx
+	}
+	return metadata.AppendToOutgoingContext(ctx, "token", token)
+}
+
 func deliver(ctx context.Context, answers chan<- answer, a answer) {
 	select {
 	case answers <- a:
@@ -173,6 +182,9 @@ func (e *endpoint) open(ctx context.Context, m method) (grpc.ClientStream, <-cha
 
 func (e *endpoint) post(ctx context.Context, over wire, m method, body io.Reader, answers chan<- answer) error {
 	request, _ := http.NewRequestWithContext(ctx, "POST", e.url+"/v3/"+m.path, body)
+	if sent, _ := metadata.FromOutgoingContext(ctx); len(sent["token"]) > 0 {
+		request.Header.Set("Authorization", sent["token"][0])
+	}
 	response, err := e.http[over].Do(request)
 	if err != nil {
 		return err

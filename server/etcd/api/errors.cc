@@ -42,6 +42,22 @@ constexpr ErrorRow kErrorRows[] = {
     {Error::kAuthNotEnabled, kFailedPrecondition, "etcdserver: authentication is not enabled"},
     {Error::kInvalidAuthToken, kUnauthenticated, "etcdserver: invalid auth token"},
     {Error::kPermissionDenied, kPermissionDenied, "etcdserver: permission denied"},
+    {Error::kNoPasswordUser, kUnknown,
+     "auth: authentication failed, password was given for no password user"},
+    {Error::kInvalidAuthChange, kInvalidArgument, "etcdserver: invalid auth management"},
+    {Error::kRootUserMissing, kFailedPrecondition, "etcdserver: root user does not exist"},
+    {Error::kRootRoleMissing, kFailedPrecondition, "etcdserver: root user does not have root role"},
+    {Error::kUserExists, kFailedPrecondition, "etcdserver: user name already exists"},
+    {Error::kUserNotFound, kFailedPrecondition, "etcdserver: user name not found"},
+    {Error::kRoleEmpty, kInvalidArgument, "etcdserver: role name is empty"},
+    {Error::kRoleExists, kFailedPrecondition, "etcdserver: role name already exists"},
+    {Error::kRoleNotFound, kFailedPrecondition, "etcdserver: role name not found"},
+    {Error::kRoleNotGranted, kFailedPrecondition, "etcdserver: role is not granted to the user"},
+    {Error::kPermissionNotGiven, kInvalidArgument, "etcdserver: permission not given"},
+    {Error::kPermissionNotGranted, kFailedPrecondition,
+     "etcdserver: permission is not granted to the role"},
+    {Error::kPermissionsChanged, kUnavailable,
+     "kvorum: the caller's permissions have changed; call again"},
     {Error::kNoLeader, kUnavailable, "etcdserver: no leader"},
     {Error::kLeaderChanged, kUnavailable, "etcdserver: leader changed"},
     {Error::kStopped, kUnavailable, "etcdserver: server stopped"},
@@ -72,5 +88,17 @@ absl::Status ToStatus(Error error) {
 }
 
 std::string_view ToText(Error error) { return kErrorRows[static_cast<size_t>(error)].text; }
+
+bool IsDenial(const absl::Status& status) {
+  return absl::IsUnauthenticated(status) || absl::IsPermissionDenied(status) ||
+         (absl::IsInvalidArgument(status) && status == ToStatus(Error::kUserEmpty));
+}
+
+std::string CancelReasonOf(const absl::Status& denial) {
+  const std::string code = absl::IsUnauthenticated(denial)    ? "Unauthenticated"
+                           : absl::IsPermissionDenied(denial) ? "PermissionDenied"
+                                                              : "InvalidArgument";
+  return "rpc error: code = " + code + " desc = " + std::string(denial.message());
+}
 
 }  // namespace kvorum::etcd

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
@@ -34,7 +35,20 @@ enum class Error {
   kAuthNotEnabled,
   kInvalidAuthToken,
   kPermissionDenied,
+  kNoPasswordUser,
+  kInvalidAuthChange,
+  kRootUserMissing,
+  kRootRoleMissing,
+  kUserExists,
+  kUserNotFound,
+  kRoleEmpty,
+  kRoleExists,
+  kRoleNotFound,
+  kRoleNotGranted,
+  kPermissionNotGiven,
+  kPermissionNotGranted,
   // Availability.
+  kPermissionsChanged,  // our own; a client then opens its watches again
   kNoLeader,
   kLeaderChanged,
   kStopped,
@@ -51,5 +65,10 @@ enum class Error {
 
 absl::Status ToStatus(Error error);
 std::string_view ToText(Error error);
+
+// Returns true if `status` says that the caller has no valid login or lacks a permission.
+bool IsDenial(const absl::Status& status);
+// Returns the `cancel_reason` of a watch that is denied. Clients log in again for some of them.
+std::string CancelReasonOf(const absl::Status& denial);
 
 }  // namespace kvorum::etcd

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <limits>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -12,72 +14,156 @@
 #include "server/base/status_macros.h"
 #include "server/etcd/api/errors.h"
 #include "server/metadata/record_visit.h"
-#include "server/metadata/tenants/tenant_writes.h"
+#include "server/metadata/tenants/permissions.h"
 
 namespace kvorum::etcd {
 namespace {
 
 constexpr size_t kMaxKnownTokens = 10'000;
 
-}  // namespace
+struct TokenClaims {
+  std::string principal;
+  int64_t expiry_s = 0;
+};
 
-std::string Access::MakeToken(const tenants::Tenant& tenant, const v1::TenantBinding& binding,
-                              int64_t expiry_s) {
+std::optional<TokenClaims> ParseToken(const std::string& token) {
+  const std::vector<std::string> parts = absl::StrSplit(token, absl::MaxSplits('.', 2));
+  TokenClaims claims;
+  const bool is_valid = parts.size() == 3 &&
+                        absl::WebSafeBase64Unescape(parts[0], &claims.principal) &&
+                        absl::SimpleAtoi(parts[1], &claims.expiry_s);
+  return is_valid ? std::optional(std::move(claims)) : std::nullopt;
+}
+
+std::string SignToken(const tenants::Tenant& tenant, const v1::TenantBinding& binding,
+                      int64_t expiry_s) {
   const std::string claims =
       fmt::format("{}.{}.", absl::WebSafeBase64Escape(binding.principal()), expiry_s);
   // The signature of SCRAM is an HMAC under the server's key.
   v1::UserScramCredentialRecord key;
   key.set_mechanism(v1::SCRAM_MECHANISM_SHA_256);
   key.set_server_key(tenant.settings->secret());
-  return claims + absl::WebSafeBase64Escape(
-                      ScramServerSignature(key, claims + binding.password().stored_key()));
+  const v1::TenantBinding::Password& password = binding.password();
+  return claims + absl::WebSafeBase64Escape(ScramServerSignature(
+                      key, claims + password.stored_key() + password.bcrypt()));
 }
 
-absl::StatusOr<Grant> Access::AdmitToken(const std::string& token, int64_t wall_ms) {
-  auto known = tokens_.find(token);
+bool IsServedOn(const tenants::Tenant& tenant, int32_t port) {
+  return port == 0 ? tenant.settings->port() <= 0 : tenant.settings->port() == port;
+}
+
+// Returns the user that the call's certificate names in `tenant`, or null.
+const tenants::User* CertifiedUserOf(const tenants::Tenant& tenant, const CallHead& head) {
+  const tenants::User* user = tenant.users->Find(head.principal);
+  return user != nullptr && (head.has_own_issuer || !user->binding->is_local()) ? user : nullptr;
+}
+
+}  // namespace
+
+std::string ClaimedPrincipalOf(const std::string& token) {
+  return ParseToken(token).value_or(TokenClaims()).principal;
+}
+
+std::string Access::MakeToken(const tenants::Tenant& tenant, const v1::TenantBinding& binding) {
+  return SignToken(tenant, binding, std::numeric_limits<int64_t>::max());
+}
+
+const tenants::Tenant* Access::OwnerOfPort(int32_t port) const {
+  return member_.view.tenants->FindByPort(port == 0 ? tenants::kMainPort : port);
+}
+
+const tenants::Tenant* Access::TenantOfName(int32_t port, std::string_view principal) const {
+  if (const tenants::Tenant* owner = OwnerOfPort(port)) {
+    return owner;
+  }
+  const tenants::Tenant* tenant = member_.view.tenants->FindByPrincipal(principal);
+  return tenant != nullptr && IsServedOn(*tenant, port) ? tenant : nullptr;
+}
+
+bool Access::IsAuthenticationOn(int32_t port) const {
+  if (const tenants::Tenant* owner = OwnerOfPort(port)) {
+    return owner->users->is_authentication_on();
+  }
+  // A client drops its login if this is off, and must not reach an anonymous tenant that way.
+  const TenantsImage& image = *member_.view.tenants;
+  return image.shared_password_count > 0 || image.by_principal.Contains(tenants::kAnonymous);
+}
+
+absl::Status Access::CheckCertificate(const CallHead& head) const {
+  const tenants::Tenant* owner = OwnerOfPort(head.port);
+  if (owner == nullptr || !owner->settings->requires_certificate() || head.has_own_issuer) {
+    return absl::OkStatus();
+  }
+  // The listener has required a certificate, but the cluster's CA also serves other tenants.
+  const tenants::Tenant* bound = member_.view.tenants->FindByPrincipal(head.principal);
+  const bool is_accepted = bound == nullptr ? owner->settings->client_ca().empty() : bound == owner;
+  return is_accepted ? absl::OkStatus() : ToStatus(Error::kPermissionDenied);
+}
+
+absl::Status Access::AdmitToken(const CallHead& head, int64_t wall_ms, Grant& grant) {
+  auto known = tokens_.find(head.token);
   if (known == tokens_.end()) {
-    const std::vector<std::string> parts = absl::StrSplit(token, absl::MaxSplits('.', 2));
-    std::string principal;
-    int64_t expiry_s = 0;
-    if (parts.size() != 3 || !absl::WebSafeBase64Unescape(parts[0], &principal) ||
-        !absl::SimpleAtoi(parts[1], &expiry_s)) {
-      return ToStatus(Error::kInvalidAuthToken);
-    }
-    const tenants::Tenant* tenant = member_.view.tenants->FindByPrincipal(principal);
-    const v1::TenantBinding* binding = tenant == nullptr ? nullptr : tenant->FindBinding(principal);
-    if (binding == nullptr || !binding->has_password() ||
-        !IsSamePassword(MakeToken(*tenant, *binding, expiry_s), token)) {
+    const TokenClaims claims = ParseToken(head.token).value_or(TokenClaims());
+    const tenants::Tenant* tenant = TenantOfName(head.port, claims.principal);
+    const tenants::User* user = tenant == nullptr ? nullptr : tenant->users->Find(claims.principal);
+    if (user == nullptr || user->password_version == 0 ||
+        !IsSamePassword(SignToken(*tenant, *user->binding, claims.expiry_s), head.token)) {
       return ToStatus(Error::kInvalidAuthToken);
     }
     if (tokens_.size() >= kMaxKnownTokens) {
       tokens_.clear();
     }
-    Grant grant{tenant->id(), std::move(principal), binding->password().stored_key()};
-    known = tokens_.emplace(token, KnownToken{std::move(grant), expiry_s}).first;
+    const KnownToken added{tenant->id(), claims.principal, user->password_version, claims.expiry_s};
+    known = tokens_.emplace(head.token, added).first;
   }
-  if (known->second.expiry_s <= wall_ms / 1'000) {
+  const KnownToken& token = known->second;
+  const tenants::Tenant* tenant = TenantOfName(head.port, token.principal);
+  const tenants::User* user = tenant == nullptr ? nullptr : tenant->users->Find(token.principal);
+  if (user == nullptr || tenant->id() != token.tenant || token.expiry_s <= wall_ms / 1'000) {
     return ToStatus(Error::kInvalidAuthToken);
   }
-  return known->second.grant;
+  grant.tenant = token.tenant;
+  grant.principal = token.principal;
+  grant.password_version = token.password_version;
+  grant.stream_version = user->stream_version();
+  return absl::OkStatus();
 }
 
-absl::StatusOr<Grant> Access::Admit(const CallHead& head, int64_t wall_ms) {
-  Grant grant;
-  if (!head.token.empty()) {
-    KVORUM_ASSIGN_OR_RETURN(grant, AdmitToken(head.token, wall_ms));
+absl::Status Access::AdmitWithoutToken(const CallHead& head, Grant& grant) const {
+  const std::string_view name = head.principal.empty() ? tenants::kAnonymous : head.principal;
+  const tenants::Tenant* tenant = TenantOfName(head.port, name);
+  if (tenant == nullptr) {
+    return ExplainDenial(head);
+  }
+  const tenants::User* user = CertifiedUserOf(*tenant, head);
+  // Without authentication, a certificate matters only if the operator has made it read-only.
+  if (user == nullptr || (OwnerOfPort(head.port) != nullptr &&
+                          !tenant->users->is_authentication_on() && !user->is_read_only())) {
+    user = tenant->users->Find(tenants::kAnonymous);
+  }
+  if (user == nullptr) {
+    return ExplainDenial(head);
+  }
+  grant.tenant = tenant->id();
+  grant.principal = user->binding->principal();
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Grant> Access::Admit(const CallHead& head, int64_t wall_ms, bool is_current) {
+  KVORUM_RETURN_IF_ERROR(CheckCertificate(head));
+  Grant grant = Grant::WithoutTenant(head);
+  if (!head.token.empty() && IsAuthenticationOn(head.port)) {
+    KVORUM_RETURN_IF_ERROR(AdmitToken(head, wall_ms, grant));
+  } else if (!head.token.empty() && !is_current && ParseToken(head.token).has_value()) {
+    return ToStatus(Error::kInvalidAuthToken);  // another member may have seen authentication start
   } else {
-    grant.principal = head.principal.empty() ? "User:ANONYMOUS" : head.principal;
-    const TenantId* tenant = member_.view.tenants->by_principal.Find(grant.principal);
-    if (tenant == nullptr) {
-      return ExplainDenial(head.principal.empty());
-    }
-    grant.tenant = *tenant;
+    KVORUM_RETURN_IF_ERROR(AdmitWithoutToken(head, grant));
   }
   KVORUM_RETURN_IF_ERROR(Check(grant, /*writes=*/false));
   return grant;
 }
 
-absl::Status Access::ExplainDenial(bool is_anonymous) const {
+absl::Status Access::ExplainDenial(const CallHead& head) const {
   const CommittedView& view = member_.view;
   if (view.metadata_level < kTenantsLevel) {
     return absl::FailedPreconditionError(
@@ -91,20 +177,50 @@ absl::Status Access::ExplainDenial(bool is_anonymous) const {
         "User:ANONYMOUS`, or name another principal");
   }
   // Clients log in when they get the first of these.
-  return ToStatus(is_anonymous && view.tenants->shared_password_count > 0 ? Error::kUserEmpty
-                                                                   : Error::kPermissionDenied);
+  return ToStatus(head.principal.empty() && IsAuthenticationOn(head.port)
+                      ? Error::kUserEmpty
+                      : Error::kPermissionDenied);
+}
+
+absl::Status Access::CheckVersion(const Grant& grant, bool writes,
+                                  uint64_t password_version) const {
+  const CommittedView& view = member_.view;
+  const tenants::Tenant* tenant = view.tenants->Find(grant.tenant);
+  if (tenant != nullptr && grant.principal == tenants::kAnonymous && grant.certificate.empty() &&
+      tenant->users->Find(tenants::kAnonymous) == nullptr && IsAuthenticationOn(grant.port)) {
+    return ToStatus(Error::kUserEmpty);
+  }
+  if ((tenant != nullptr && !IsServedOn(*tenant, grant.port)) ||
+      (!grant.certificate.empty() && tenants::IsBlockedPrincipal(*view.acls, grant.certificate))) {
+    return ToStatus(Error::kPermissionDenied);
+  }
+  return ToStatus(tenants::CheckAccess(*view.acls, tenant, member_.config.generation,
+                                       grant.principal, writes, password_version));
 }
 
 absl::Status Access::Check(const Grant& grant, bool writes) const {
+  return CheckVersion(grant, writes, grant.password_version);
+}
+
+absl::Status Access::CheckStream(const Grant& grant) const {
   const tenants::Tenant* tenant = member_.view.tenants->Find(grant.tenant);
-  if (!grant.stored_key.empty()) {
-    const auto* binding = tenant == nullptr ? nullptr : tenant->FindBinding(grant.principal);
-    if (binding == nullptr || binding->password().stored_key() != grant.stored_key) {
-      return ToStatus(Error::kInvalidAuthToken);
-    }
+  const tenants::User* user = tenant == nullptr ? nullptr : tenant->users->Find(grant.principal);
+  const bool is_same_login = user != nullptr && user->stream_version() == grant.stream_version;
+  return CheckVersion(grant, /*writes=*/false, is_same_login ? 0 : grant.password_version);
+}
+
+void Access::LogDenial(const Grant& grant, Method method, std::string_view principal,
+                       std::string resource) const {
+  if (member_.config.denials == nullptr) {
+    return;
   }
-  return ToStatus(tenants::CheckAccess(*member_.view.acls, tenant, member_.config.generation,
-                                       grant.principal, writes));
+  if (resource.empty()) {
+    const tenants::Tenant* tenant = TenantOfName(grant.port, principal);
+    resource = tenant == nullptr ? "shared port" : "tenant:" + tenant->settings->name();
+  }
+  const Caller caller{std::string(principal), grant.address};
+  member_.config.denials->OnRefused(
+      {caller, LabelOf(method), method == Method::kAuthenticate ? "LOGIN" : "USE", resource});
 }
 
 }  // namespace kvorum::etcd

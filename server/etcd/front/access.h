@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -13,39 +14,69 @@
 
 namespace kvorum::etcd {
 
-// The binding that admitted a call. A call that needs none has the tenant 0.
+// The caller of a call. A call that needs no login has the tenant 0, and no principal.
 struct Grant {
   TenantId tenant = 0;
   std::string principal = {};
-  std::string stored_key = {};  // of the password behind the call's token; empty without a token
+  uint64_t password_version = 0;  // of the password behind the call's token; 0 without a token
+  uint64_t stream_version = 0;    // see tenants::User
+  // These are from the call's head.
+  int32_t port = 0;
+  std::string address = {};
+  std::string certificate = {};
+
+  static Grant WithoutTenant(const CallHead& head) {
+    return {.port = head.port, .address = head.address, .certificate = head.principal};
+  }
 };
 
-// Finds the tenant of each call, and signs and checks tokens.
+// Finds the tenant and the user of each call, and signs and checks tokens. A port has one tenant,
+// or else it is shared, and the caller's name chooses the tenant.
 class Access {
  public:
-  static constexpr int64_t kTokenSeconds = 3'600;
-
   explicit Access(const Member& member) : member_(member) {}
 
-  absl::StatusOr<Grant> Admit(const CallHead& head, int64_t wall_ms);
-  // Returns OK if the newest image still allows what `grant` allowed.
+  // If the image may be out of date, a refusal must be decided again with `is_current`.
+  absl::StatusOr<Grant> Admit(const CallHead& head, int64_t wall_ms, bool is_current);
+  // Returns OK if the newest image still admits the caller.
   absl::Status Check(const Grant& grant, bool writes) const;
+  // The same for an open stream, which outlasts a change of the password through the Auth service.
+  absl::Status CheckStream(const Grant& grant) const;
 
-  // Returns a token that holds on every member until it expires or the password changes.
-  static std::string MakeToken(const tenants::Tenant& tenant, const v1::TenantBinding& binding,
-                               int64_t expiry_s);
+  // Returns the only tenant of a port, or null.
+  const tenants::Tenant* OwnerOfPort(int32_t port) const;
+  // Returns the tenant in which a name counts on this port, or null.
+  const tenants::Tenant* TenantOfName(int32_t port, std::string_view principal) const;
+  bool IsAuthenticationOn(int32_t port) const;
+  // Returns an error if the port's tenant does not accept the connection's certificate.
+  absl::Status CheckCertificate(const CallHead& head) const;
+
+  // Returns a token that holds on every member until the password changes. It never expires,
+  // because several client libraries log in only once.
+  static std::string MakeToken(const tenants::Tenant& tenant, const v1::TenantBinding& binding);
+
+  // Logs a refusal of `principal`. `resource` is empty for the tenant of that principal or port.
+  void LogDenial(const Grant& grant, Method method, std::string_view principal,
+                 std::string resource = {}) const;
 
  private:
   struct KnownToken {
-    Grant grant;
-    int64_t expiry_s = 0;
+    TenantId tenant = 0;
+    std::string principal;
+    uint64_t password_version = 0;
+    int64_t expiry_s = 0;  // tokens of Kvorum 0.6 have one
   };
 
-  absl::StatusOr<Grant> AdmitToken(const std::string& token, int64_t wall_ms);
-  absl::Status ExplainDenial(bool is_anonymous) const;
+  absl::Status AdmitToken(const CallHead& head, int64_t wall_ms, Grant& grant);
+  absl::Status AdmitWithoutToken(const CallHead& head, Grant& grant) const;
+  absl::Status ExplainDenial(const CallHead& head) const;
+  absl::Status CheckVersion(const Grant& grant, bool writes, uint64_t password_version) const;
 
   const Member& member_;
   std::map<std::string, KnownToken, std::less<>> tokens_;  // saves an HMAC for each call
 };
+
+// Returns the principal that a token claims, or an empty string if it is not one of ours.
+std::string ClaimedPrincipalOf(const std::string& token);
 
 }  // namespace kvorum::etcd

@@ -3,6 +3,8 @@
 #include <utility>
 #include <vector>
 
+#include "server/base/status_macros.h"
+#include "server/etcd/api/errors.h"
 #include "server/etcd/front/calls.h"
 
 namespace kvorum::etcd {
@@ -50,7 +52,11 @@ class DeferredCall final : public FrontCall, private CallSink {
     announced_ = 0;
     bytes_ += message.size() + kBytesPerMessage;
     messages_.emplace_back(message);
-    return Charge({1, bytes_});
+    KVORUM_RETURN_IF_ERROR(Charge({1, bytes_}));
+    if (is_refused_) {
+      Decide();
+    }
+    return absl::OkStatus();
   }
 
   void OnEnded() override {
@@ -61,9 +67,9 @@ class DeferredCall final : public FrontCall, private CallSink {
 
   void Decide() {
     absl::StatusOr<Grant> admitted =
-        context().access.Admit(head_, context().host.ReadClock().wall_ms);
+        context().access.Admit(head_, context().host.ReadClock().wall_ms, /*is_current=*/true);
     if (!admitted.ok()) {
-      Finish(admitted.status());
+      Refuse(admitted.status());
       return;
     }
     // From here on, the real call is charged and reviewed.
@@ -85,6 +91,46 @@ class DeferredCall final : public FrontCall, private CallSink {
     }
   }
 
+  // As in etcd, a stream of watches stays open, and each creation is cancelled. Only that makes
+  // jetcd log in again.
+  void Refuse(const absl::Status& status) {
+    if (IsDenial(status)) {
+      LogRefusal();
+    }
+    if (method() != Method::kWatch || !IsDenial(status) || !sink().IsWritable()) {
+      Finish(status);
+      return;
+    }
+    is_refused_ = true;
+    bytes_ = 0;
+    SetDeadline(std::chrono::minutes(1));
+    etcdserverpb::WatchResponse response;
+    const tenants::Tenant* owner = context().access.OwnerOfPort(head_.port);
+    *response.mutable_header() = context().member.MakeHeader(owner == nullptr ? 0 : owner->id(), 0);
+    response.set_watch_id(-1);
+    response.set_created(true);
+    response.set_canceled(true);
+    response.set_cancel_reason(CancelReasonOf(status));
+    for (const std::string& message : std::exchange(messages_, {})) {
+      if (etcdserverpb::WatchRequest request;
+          Parse(message, request).ok() && request.has_create_request()) {
+        sink().Send(response.SerializeAsString());
+      }
+    }
+  }
+
+  // A token's name counts only if it exists, because the log limits its lines for each principal.
+  void LogRefusal() const {
+    const Access& access = context().access;
+    const std::string claimed = ClaimedPrincipalOf(head_.token);
+    const tenants::Tenant* found = access.TenantOfName(head_.port, claimed);
+    const bool is_known = found != nullptr && found->FindBinding(claimed) != nullptr;
+    access.LogDenial(grant(), method(),
+                     is_known                  ? claimed
+                     : head_.principal.empty() ? std::string(tenants::kAnonymous)
+                                               : head_.principal);
+  }
+
   // CallSink, for the real call.
   void Send(std::string message) override { sink().Send(std::move(message)); }
   void BeginMessage(size_t size) override { sink().BeginMessage(size); }
@@ -100,6 +146,7 @@ class DeferredCall final : public FrontCall, private CallSink {
   size_t bytes_ = 0;
   size_t announced_ = 0;  // the size of a request that has not arrived in full
   bool is_half_closed_ = false;
+  bool is_refused_ = false;  // each further request is decided at once
   std::shared_ptr<Call> inner_;
 };
 

@@ -105,29 +105,22 @@ void Front::BeginShutdown() { context_->member.is_stopping = true; }
 
 std::shared_ptr<Call> Front::Open(CallHead head, CallSink& sink) {
   const Now now = context_->host.ReadClock();
-  const bool needs_tenant = head.method != Method::kHealth && head.method != Method::kAuthenticate;
   absl::Status status = context_->member.CheckAvailable(now.now, head.requires_leader);
   if (head.requires_leader && !context_->member.leader.leader_id.has_value()) {
     status = ToStatus(Error::kNoLeader);  // open calls outlast an election, but new ones fail fast
-  }
-  if (status.ok() && !context_->member.has_caught_up) {
-    // Clients do not repeat a refused write, so calls wait. Watches are reopened anyway, and too
-    // many of them would exhaust the budget of waiting calls.
-    if (needs_tenant && !head.requires_leader && head.method != Method::kWatch) {
-      return StartCall(*context_, &MakeDeferredCall, head, {}, sink);
-    }
-    status = ToStatus(Error::kNoLeader);
   }
   if (!status.ok()) {
     sink.Finish(KeepWatchResumable(status, head.method, head.requires_leader));
     return nullptr;
   }
-  if (!needs_tenant) {
-    return context_->open(head, {}, sink);
+  if (head.method == Method::kHealth || head.method == Method::kAuthenticate) {
+    return context_->open(head, Grant::WithoutTenant(head), sink);
   }
-  absl::StatusOr<Grant> grant = context_->access.Admit(head, now.wall_ms);
-  return grant.ok() ? context_->open(head, *std::move(grant), sink)
-                    : StartCall(*context_, &MakeDeferredCall, head, {}, sink);
+  absl::StatusOr<Grant> grant = context_->access.Admit(head, now.wall_ms, /*is_current=*/false);
+  if (grant.ok()) {
+    return context_->open(head, *std::move(grant), sink);
+  }
+  return StartCall(*context_, &MakeDeferredCall, head, Grant::WithoutTenant(head), sink);
 }
 
 const Member& Front::member() const { return context_->member; }

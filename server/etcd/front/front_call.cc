@@ -118,6 +118,9 @@ void FrontCall::Finish(const absl::Status& status) {
   if (grant_.tenant != 0 && absl::IsResourceExhausted(status)) {
     ++context_.counters[grant_.tenant].refusals;
   }
+  if (grant_.tenant != 0 && IsDenial(status)) {
+    context_.access.LogDenial(grant_, method_, grant_.principal);
+  }
   CallSink& sink = *sink_;
   End(status.code());
   sink.Finish(KeepWatchResumable(status, method_, requires_leader_));
@@ -169,6 +172,7 @@ void FrontCall::AskLease(tenants::LeaseId lease, bool renews,
   v1::LeaseQuery query;
   query.set_tenant_id(grant_.tenant);
   query.set_principal(grant_.principal);
+  query.set_password_version(grant_.password_version);
   query.set_lease_id(lease);
   query.set_renews(renews);
   context_.leases.Add({.is_cancelled = {shared_from_this(), &has_ended_},
@@ -178,11 +182,24 @@ void FrontCall::AskLease(tenants::LeaseId lease, bool renews,
   context_.RequestTurnEnd();
 }
 
+void FrontCall::HashPassword(TenantId tenant, std::function<bool(PasswordVerifier&)> work,
+                             std::function<void(bool)> then) {
+  context_.passwords.Add(tenant,
+                         {{shared_from_this(), &has_ended_}, std::move(work), std::move(then)});
+}
+
+// A client whose anonymous access has just ended must learn that it needs a login.
+absl::Status FrontCall::ExplainRefusal(v1::TenantError error) const {
+  const absl::Status admitted = context_.access.Check(grant_, /*writes=*/false);
+  return error == v1::TENANT_ERROR_DENIED && IsDenial(admitted) ? admitted : ToStatus(error);
+}
+
 absl::Status FrontCall::Write(v1::TenantWrite write,
                               std::function<void(const v1::TenantOutcome&)> then) {
   KVORUM_RETURN_IF_ERROR(context_.access.Check(grant_, /*writes=*/true));
   write.set_tenant_id(grant_.tenant);
   write.set_principal(grant_.principal);
+  write.set_password_version(grant_.password_version);
   // The node loop may be the last to hold this flag, so it must not own the call.
   write_cancelled_ = std::make_shared<OneWayFlag>();
   context_.writes.Add(
@@ -191,7 +208,7 @@ absl::Status FrontCall::Write(v1::TenantWrite write,
         if (!result.has_value()) {
           Finish(ToStatus(Error::kTimeout));
         } else if (result->error() != v1::TENANT_ERROR_NONE) {
-          Finish(ToStatus(result->error()));
+          Finish(ExplainRefusal(result->error()));
         } else if (!has_ended()) {
           then(result->outcome());
         }

@@ -94,6 +94,8 @@ class FrontCall : public Call, public Task, public std::enable_shared_from_this<
   void WhenCurrent(std::function<void()> then);
   void AskLease(tenants::LeaseId lease, bool renews,
                 std::function<void(const v1::LeaseAnswer&)> then);
+  void HashPassword(TenantId tenant, std::function<bool(PasswordVerifier&)> work,
+                    std::function<void(bool)> then);
   // An error finishes the call. `write` needs no tenant and no principal.
   absl::Status Write(v1::TenantWrite write, std::function<void(const v1::TenantOutcome&)> then);
   // Writes, and then replies with `response` under the header of the write's revision.
@@ -109,6 +111,7 @@ class FrontCall : public Call, public Task, public std::enable_shared_from_this<
   void Detach();
 
  private:
+  absl::Status ExplainRefusal(v1::TenantError error) const;
   void End(absl::StatusCode code);
 
   Context& context_;

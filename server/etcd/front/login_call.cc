@@ -1,7 +1,6 @@
 #include <string>
 #include <utility>
 
-#include "client/common/scram/scram.h"
 #include "server/base/status_macros.h"
 #include "server/etcd/api/errors.h"
 #include "server/etcd/front/calls.h"
@@ -13,69 +12,92 @@ namespace {
 // Checks a password off the loop, and answers with a token.
 class LoginCall final : public FrontCall {
  public:
-  using FrontCall::FrontCall;
+  LoginCall(CallHead head, Start start) : FrontCall(std::move(start)), head_(std::move(head)) {}
 
  private:
   static constexpr Duration kFailureDelay = std::chrono::milliseconds(100);
 
   absl::Status Handle(std::string_view message) override {
     KVORUM_RETURN_IF_ERROR(Parse(message, request_));
+    principal_ = std::string(tenants::kUserPrefix) + request_.name();
     WhenCurrent([this] { CheckPassword(); });
+    ClearDeadline();  // etcd's Go client closes its watches permanently after a failed login
     return absl::OkStatus();
   }
 
-  std::pair<const tenants::Tenant*, const v1::TenantBinding*> FindUser() const {
-    const std::string principal = "User:" + request_.name();
-    const tenants::Tenant* found = context().member.view.tenants->FindByPrincipal(principal);
-    return {found, found == nullptr ? nullptr : found->FindBinding(principal)};
+  std::pair<const tenants::Tenant*, const tenants::User*> FindUser() const {
+    const tenants::Tenant* found = context().access.TenantOfName(head_.port, principal_);
+    return {found, found == nullptr ? nullptr : found->users->Find(principal_)};
   }
 
   void CheckPassword() {
-    if (context().member.view.tenants->shared_password_count == 0) {
+    const Access& access = context().access;
+    if (const absl::Status status = access.CheckCertificate(head_); !status.ok()) {
+      Finish(status);
+      return;
+    }
+    if (!access.IsAuthenticationOn(head_.port)) {
       Finish(ToStatus(Error::kAuthNotEnabled));
       return;
     }
     // An unknown user costs a hash too, so that the time does not reveal who exists.
-    v1::UserScramCredentialRecord stored;
-    stored.set_mechanism(v1::SCRAM_MECHANISM_SHA_256);
+    v1::TenantBinding::Password stored;
     stored.set_iterations(kMinScramIterations);
     stored.set_salt("no such user");
-    if (const v1::TenantBinding* binding = FindUser().second;
-        binding != nullptr && binding->has_password()) {
-      stored.set_iterations(binding->password().iterations());
-      stored.set_salt(binding->password().salt());
-      stored.set_stored_key(binding->password().stored_key());
+    const auto [found, user] = FindUser();
+    const uint64_t version = user == nullptr ? 0 : user->password_version;
+    if (version != 0) {
+      stored = user->binding->password();
     }
-    context().host.RunInBackground(
-        [stored, password = request_.password()] { return IsScramPassword(stored, password); },
-        [this, self = shared_from_this(), key = stored.stored_key()](bool is_correct) {
-          OnChecked(is_correct, key);
-        });
+    HashPassword(
+        found == nullptr ? 0 : found->id(),
+        [stored, password = request_.password()](PasswordVerifier& verifier) {
+          return verifier.Verify(stored, password);
+        },
+        [this, version](bool is_correct) { OnChecked(is_correct, version); });
   }
 
-  void OnChecked(bool is_correct, const std::string& stored_key) {
-    const auto [found, binding] = FindUser();
-    if (!is_correct || binding == nullptr || binding->password().stored_key() != stored_key) {
-      context().host.RunAfter(kFailureDelay, [self = shared_from_this()] {
-        self->Finish(ToStatus(Error::kAuthFailed));
-      });
-    } else if (!has_ended()) {
-      const int64_t now_s = context().host.ReadClock().wall_ms / 1'000;
+  void OnChecked(bool is_correct, uint64_t version) {
+    const auto [found, user] = FindUser();
+    if (user != nullptr && user->password_version != version) {
+      CheckPassword();  // the password has changed meanwhile
+    } else if (is_correct && user != nullptr) {
       etcdserverpb::AuthenticateResponse response;
       *response.mutable_header() =
           context().member.MakeHeader(found->id(), found->keyspace.revision());
-      response.set_token(Access::MakeToken(*found, *binding, now_s + Access::kTokenSeconds));
+      response.set_token(Access::MakeToken(*found, *user->binding));
       Reply(response);
+    } else {
+      Refuse(found, user);
     }
   }
 
+  void Refuse(const tenants::Tenant* found, const tenants::User* user) {
+    if (user != nullptr) {
+      context().access.LogDenial(grant(), method(), principal_);
+    } else {
+      // The log limits its lines for each principal, and a caller can invent any number of names.
+      context().access.LogDenial(
+          grant(), method(), tenants::kAnonymous,
+          (found == nullptr ? "" : "tenant:" + found->settings->name() + " ") + principal_);
+    }
+    const bool has_none =
+        user != nullptr && user->binding->only_roles() && user->password_version == 0;
+    context().host.RunAfter(kFailureDelay, [self = shared_from_this(), has_none] {
+      self->Finish(ToStatus(has_none ? Error::kNoPasswordUser : Error::kAuthFailed));
+    });
+  }
+
+  const CallHead head_;
   etcdserverpb::AuthenticateRequest request_;
+  std::string principal_;
 };
 
 }  // namespace
 
 std::shared_ptr<FrontCall> MakeLoginCall(FrontCall::Start start) {
-  return std::make_shared<LoginCall>(std::move(start));
+  CallHead head = start.head;
+  return std::make_shared<LoginCall>(std::move(head), std::move(start));
 }
 
 }  // namespace kvorum::etcd

@@ -3,16 +3,42 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
+#include <utility>
 
 #include "server/etcd/api/errors.h"
 #include "server/etcd/front/wire.h"
 #include "server/metadata/tenants/tenant_writes.h"
+#include "server/metadata/tenants/user_limits.h"
 
 namespace kvorum::etcd {
+namespace {
+
+std::optional<Error> AuthErrorOf(v1::TenantError error) {
+  constexpr std::pair<v1::TenantError, Error> kErrors[] = {
+      {v1::TENANT_ERROR_STALE_LOGIN, Error::kInvalidAuthToken},
+      {v1::TENANT_ERROR_USER_EMPTY, Error::kUserEmpty},
+      {v1::TENANT_ERROR_INVALID_AUTH_CHANGE, Error::kInvalidAuthChange},
+      {v1::TENANT_ERROR_ROOT_USER_MISSING, Error::kRootUserMissing},
+      {v1::TENANT_ERROR_ROOT_ROLE_MISSING, Error::kRootRoleMissing},
+      {v1::TENANT_ERROR_USER_EXISTS, Error::kUserExists},
+      {v1::TENANT_ERROR_USER_NOT_FOUND, Error::kUserNotFound},
+      {v1::TENANT_ERROR_ROLE_EMPTY, Error::kRoleEmpty},
+      {v1::TENANT_ERROR_ROLE_EXISTS, Error::kRoleExists},
+      {v1::TENANT_ERROR_ROLE_NOT_FOUND, Error::kRoleNotFound},
+      {v1::TENANT_ERROR_ROLE_NOT_GRANTED, Error::kRoleNotGranted},
+      {v1::TENANT_ERROR_PERMISSION_NOT_GIVEN, Error::kPermissionNotGiven},
+      {v1::TENANT_ERROR_PERMISSION_NOT_GRANTED, Error::kPermissionNotGranted},
+  };
+  const auto* found = std::ranges::find(kErrors, error, &std::pair<v1::TenantError, Error>::first);
+  return found == std::end(kErrors) ? std::nullopt : std::optional(found->second);
+}
+
+}  // namespace
 
 absl::Status Member::CheckAvailable(TimePoint now, bool requires_leader) const {
   const bool is_available =
-      !freshness.is_superseded && !(requires_leader && freshness.is_stale(now));
+      has_caught_up && !freshness.is_superseded && !(requires_leader && freshness.is_stale(now));
   return is_available ? absl::OkStatus() : ToStatus(Error::kNoLeader);
 }
 
@@ -77,7 +103,16 @@ absl::Status ToStatus(v1::TenantError error) {
       return absl::ResourceExhaustedError(
           "kvorum: the tenant or the cluster has reached its limit of leases; revoke some, or run "
           "`kvorumctl tenant alter`");
+    case v1::TENANT_ERROR_SHARED_PORT:
+      return absl::FailedPreconditionError(
+          "kvorum: users and roles need metadata level 12, and a port that the tenant does not "
+          "share; run `kvorumctl tenant alter NAME --port PORT`, or use `kvorumctl tenant bind`");
+    case v1::TENANT_ERROR_TOO_MANY_USERS:
+      return absl::ResourceExhaustedError(std::string("kvorum: ") + tenants::kUserLimitsText);
     default:
+      if (const std::optional<Error> known = AuthErrorOf(error)) {
+        return ToStatus(*known);
+      }
       return absl::UnknownError(fmt::format("kvorum: the leader refused the request with code {}",
                                             static_cast<int>(error)));
   }

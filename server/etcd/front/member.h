@@ -24,8 +24,8 @@ struct Member {
   bool has_caught_up = false;  // since its start
   bool is_stopping = false;
 
-  // Returns etcd's "no leader" if this member is superseded, or is stale for a call that requires a
-  // leader.
+  // Returns etcd's "no leader" if this member has not caught up, is superseded, or is stale for a
+  // call that requires a leader.
   absl::Status CheckAvailable(TimePoint now, bool requires_leader) const;
 
   etcdserverpb::ResponseHeader MakeHeader(TenantId tenant, tenants::Revision revision) const;

@@ -74,6 +74,7 @@ func (t *trial) neighbour() []metric {
 	if !t.Etcd {
 		login = clientv3.Config{Username: "quiet", Password: "quiet-password"}
 		t.CreateTenant("quiet", "User:quiet", "--password-file", t.File("password", login.Password))
+		login.Endpoints = cluster.URLs(t.MembersOf("quiet")...)
 	}
 	quiet := t.Client(login)
 	ctx, cancel := context.WithCancel(t.ctx)
