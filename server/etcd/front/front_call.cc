@@ -36,6 +36,17 @@ const tenants::Tenant& FrontCall::tenant() const {
   return *context_.member.view.tenants->Find(grant_.tenant);
 }
 
+const tenants::User& FrontCall::user() const { return *tenant().users->Find(grant_.principal); }
+
+absl::Status FrontCall::CheckRead(absl::FunctionRef<bool(const tenants::KeySet&)> is_permitted) {
+  KVORUM_RETURN_IF_ERROR(context_.access.Check(grant_, /*writes=*/false));
+  if (!is_permitted(user().reads)) {
+    return ToStatus(Error::kPermissionDenied);
+  }
+  read_under_ = tenant().users;
+  return absl::OkStatus();
+}
+
 std::string_view FrontCall::owner() const { return OwnerOf(tenant()); }
 
 etcdserverpb::ResponseHeader FrontCall::CurrentHeader() const {
@@ -92,10 +103,31 @@ void FrontCall::OnCancel() {
   }
 }
 
+absl::Status FrontCall::ReviewAccess() {
+  const tenants::Tenant* found = context_.member.view.tenants->Find(grant_.tenant);
+  // The leader decides a write with the permissions at its place in the log.
+  if (write_cancelled_ != nullptr && found != nullptr &&
+      found->Serves(context_.member.config.generation)) {
+    return absl::OkStatus();
+  }
+  // A client opens its watches again after kPermissionsChanged, and learns which are denied.
+  if (const absl::Status status = context_.access.CheckStream(grant_); !status.ok()) {
+    return method_ == Method::kWatch && IsDenial(status) ? ToStatus(Error::kPermissionsChanged)
+                                                         : status;
+  }
+  if (read_under_ == nullptr || read_under_ == found->users) {
+    return absl::OkStatus();
+  }
+  const std::shared_ptr<const tenants::Users> before = std::exchange(read_under_, found->users);
+  return user().reads.Covers(before->Find(grant_.principal)->reads)
+             ? absl::OkStatus()
+             : ToStatus(Error::kPermissionsChanged);
+}
+
 void FrontCall::Review(TimePoint now) {
   absl::Status status = context_.member.CheckAvailable(now, requires_leader_);
   if (status.ok() && grant_.tenant != 0) {
-    status = context_.access.Check(grant_, /*writes=*/false);
+    status = ReviewAccess();
   }
   if (status.ok()) {
     return;

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "server/base/budget.h"
 #include "server/base/one_way_flag.h"
@@ -20,8 +21,8 @@
 namespace kvorum::etcd {
 
 // The base of all calls. It has their tenant, their place in the budget, and the ways to wait for
-// the leader. Front ends a call whose tenant or binding goes away, so an unfinished call always
-// finds its tenant in the newest image.
+// the leader. Front ends a call whose tenant goes away, so an unfinished call always finds its
+// tenant in the newest image.
 class FrontCall : public Call, public Task, public std::enable_shared_from_this<FrontCall> {
  public:
   static constexpr Duration kCallTimeout = std::chrono::seconds(7);  // as in etcd
@@ -65,11 +66,19 @@ class FrontCall : public Call, public Task, public std::enable_shared_from_this<
   bool has_ended() const { return sink_ == nullptr; }
   // Returns true if the gateway has ended the call, usually because the client has gone.
   bool was_cancelled() const { return was_cancelled_; }
-  // These four require that the call has not ended.
+  // These require that the call has not ended.
   CallSink& sink() const { return *sink_; }
   const tenants::Tenant& tenant() const;
   const tenants::Keyspace& keyspace() const { return tenant().keyspace; }
   etcdserverpb::ResponseHeader CurrentHeader() const;
+  // Returns the caller's permissions in the newest image. REQUIRES: the call has not sent a write.
+  const tenants::User& user() const;
+  // Returns OK if the caller's login is valid, and `is_permitted` accepts the keys that it may
+  // read. The call then ends if the caller can later read fewer keys.
+  absl::Status CheckRead(absl::FunctionRef<bool(const tenants::KeySet&)> is_permitted);
+  absl::Status CheckRead(const tenants::KeyRange& range) {
+    return CheckRead([&](const tenants::KeySet& keys) { return keys.Covers(range); });
+  }
 
   Context& context() const { return context_; }
   Method method() const { return method_; }
@@ -111,6 +120,7 @@ class FrontCall : public Call, public Task, public std::enable_shared_from_this<
   void Detach();
 
  private:
+  absl::Status ReviewAccess();
   absl::Status ExplainRefusal(v1::TenantError error) const;
   void End(absl::StatusCode code);
 
@@ -124,7 +134,8 @@ class FrontCall : public Call, public Task, public std::enable_shared_from_this<
   Budget::Lease response_lease_;
   CallSink* sink_;
   OneWayFlag has_ended_;
-  std::shared_ptr<OneWayFlag> write_cancelled_;  // null unless the call has sent a write
+  std::shared_ptr<OneWayFlag> write_cancelled_;       // null unless the call has sent a write
+  std::shared_ptr<const tenants::Users> read_under_;  // null until CheckRead has succeeded
   TimePoint deadline_ = kNever;
   bool was_cancelled_ = false;
 };

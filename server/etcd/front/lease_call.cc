@@ -133,9 +133,15 @@ class LeaseCall final : public ScanCall {
 
   absl::StatusOr<std::unique_ptr<Scan>> MakeScan(int64_t& /*budget*/) override {
     if (method() == Method::kLeaseLeases) {
-      std::unique_ptr<Scan> scan = ScanLeases(keyspace());
+      KVORUM_RETURN_IF_ERROR(CheckRead([](const tenants::KeySet& /*keys*/) { return true; }));
+      std::unique_ptr<Scan> scan = ScanLeases(keyspace(), {tenant().users, &user().reads});
       context().member.AppendHeader(grant().tenant, keyspace().revision(), scan->response.text());
       return scan;
+    }
+    if (question_.keys()) {
+      KVORUM_RETURN_IF_ERROR(CheckRead([this](const tenants::KeySet& keys) {
+        return tenants::CoversLease(keys, keyspace(), question_.id());
+      }));
     }
     // The lease can have ended since the leader answered.
     const tenants::Lease* lease = answer_.error() == v1::TENANT_ERROR_NONE

@@ -37,10 +37,15 @@ class LeaseKeysScan final : public Scan {
 
 class LeasesScan final : public Scan {
  public:
-  explicit LeasesScan(tenants::Keyspace::Leases leases) : leases_(std::move(leases)) {}
+  LeasesScan(tenants::Keyspace::Leases leases, std::shared_ptr<const tenants::KeySet> readable)
+      : leases_(std::move(leases)), readable_(std::move(readable)) {}
 
   bool Step(const tenants::Keyspace& /*keyspace*/, int64_t& budget) override {
     for (; budget > 0 && next_ != leases_.end(); ++next_, --budget) {
+      if (!readable_->CoversKeysOf(next_->value)) {
+        refusal = Error::kPermissionDenied;
+        return true;
+      }
       std::string status;
       wire::AppendNumber(etcdserverpb::LeaseStatus::kIDFieldNumber, next_->key, status);
       wire::AppendBytes(etcdserverpb::LeaseLeasesResponse::kLeasesFieldNumber, status,
@@ -58,6 +63,7 @@ class LeasesScan final : public Scan {
 
  private:
   tenants::Keyspace::Leases leases_;
+  std::shared_ptr<const tenants::KeySet> readable_;
   tenants::Keyspace::Leases::const_iterator next_ = leases_.begin();
 };
 
@@ -70,8 +76,9 @@ std::unique_ptr<Scan> ScanKeysOfLease(const tenants::Keyspace& keyspace,
   return scan;
 }
 
-std::unique_ptr<Scan> ScanLeases(const tenants::Keyspace& keyspace) {
-  return std::make_unique<LeasesScan>(keyspace.leases());
+std::unique_ptr<Scan> ScanLeases(const tenants::Keyspace& keyspace,
+                                 std::shared_ptr<const tenants::KeySet> readable) {
+  return std::make_unique<LeasesScan>(keyspace.leases(), std::move(readable));
 }
 
 }  // namespace kvorum::etcd

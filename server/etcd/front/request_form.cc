@@ -238,6 +238,30 @@ void MoveOperation(RequestOp& operation, v1::TenantTransaction::Operation& out) 
   }
 }
 
+void CollectReads(const TxnRequest& txn, v1::TenantReads& reads) {
+  const auto add = [&reads](const std::string& key, const std::string& end) {
+    v1::TenantReads::Range& range = *reads.add_ranges();
+    range.set_key(key);
+    range.set_range_end(end);
+  };
+  for (const Compare& compare : txn.compare()) {
+    add(compare.key(), compare.range_end());
+  }
+  for (const Branch* branch : {&txn.success(), &txn.failure()}) {
+    for (const RequestOp& operation : *branch) {
+      if (operation.has_request_range()) {
+        add(operation.request_range().key(), operation.request_range().range_end());
+      } else if (operation.request_put().prev_kv()) {
+        add(operation.request_put().key(), "");
+      } else if (operation.request_delete_range().prev_kv()) {
+        add(operation.request_delete_range().key(), operation.request_delete_range().range_end());
+      } else if (operation.has_request_txn()) {
+        CollectReads(operation.request_txn(), reads);
+      }
+    }
+  }
+}
+
 template <typename Predicate>
 bool AllOperations(const TxnRequest& txn, const Predicate& holds) {
   return std::ranges::all_of(txn.success(), holds) && std::ranges::all_of(txn.failure(), holds);
@@ -285,6 +309,12 @@ bool OnlyReads(const TxnRequest& txn) {
 bool IsSerializable(const TxnRequest& txn) {
   return AllOperations(
       txn, [](const RequestOp& operation) { return operation.request_range().serializable(); });
+}
+
+v1::TenantReads ReadsOf(const TxnRequest& txn) {
+  v1::TenantReads reads;
+  CollectReads(txn, reads);
+  return reads;
 }
 
 void MoveInto(TxnRequest& txn, v1::TenantTransaction& transaction) {

@@ -78,6 +78,10 @@ void ScanCall::Continue(int64_t& budget) {
   budget -= left;
   const bool is_complete = scan_->Step(keyspace(), left);
   budget += left;
+  if (scan_->refusal.has_value()) {
+    Finish(ToStatus(*scan_->refusal));
+    return;
+  }
   ResponseParts& response = scan_->response;
   if (is_complete && response.size() <= ResponseParts::kPartBytes &&
       method() != Method::kRangeStream) {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <limits>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "absl/status/statusor.h"
@@ -25,6 +26,7 @@ class Scan {
   virtual size_t held_bytes() const = 0;
 
   ResponseParts response;
+  std::optional<Error> refusal;  // if Step sets it, the call fails with it
   // The earliest place that it reads. The call fails if the history is trimmed beyond that, so
   // that a slow client cannot keep versions alive.
   tenants::Place first_place{std::numeric_limits<tenants::Revision>::max(), 0};

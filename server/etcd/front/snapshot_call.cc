@@ -40,6 +40,12 @@ class SnapshotCall final : public FrontCall {
     }
     place_ = *std::move(place);
     WhenCurrent([this] {
+      if (const absl::Status status =
+              CheckRead([this](const tenants::KeySet&) { return user().can_maintain(); });
+          !status.ok()) {
+        Finish(status);
+        return;
+      }
       header_ = CurrentHeader();
       content_ = keyspace();
       content_.DropHistory();

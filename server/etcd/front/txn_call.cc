@@ -43,6 +43,9 @@ class TxnCall final : public ScanCall {
       return ToStatus(Error::kRequestTooLarge);
     }
     v1::TenantWrite write;
+    if (user().binding->only_roles()) {
+      *write.mutable_reads() = ReadsOf(txn_);
+    }
     MoveInto(txn_, *write.mutable_transaction());
     return Write(std::move(write), [this](const v1::TenantOutcome& outcome) {
       outcome_ = outcome;
@@ -51,6 +54,13 @@ class TxnCall final : public ScanCall {
   }
 
   void BeginRead() {
+    const absl::Status permitted = CheckRead([this](const tenants::KeySet& keys) {
+      return keys.has_all_keys() || tenants::CoversReads(keys, ReadsOf(txn_));
+    });
+    if (!permitted.ok()) {
+      Finish(permitted);
+      return;
+    }
     MoveInto(txn_, read_.emplace());
     BeginResponse();
   }

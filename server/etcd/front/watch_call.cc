@@ -170,6 +170,13 @@ class WatchCall final : public FrontCall {
                 .on_marked = [this](Watch& marked) { Enqueue(marked); }};
     etcdserverpb::WatchResponse response = ResponseFor(kNoWatch);
     response.set_created(true);
+    if (const absl::Status denial = CheckRead(watch.range()); !denial.ok() && watch.start >= 0) {
+      context().access.LogDenial(grant(), method(), grant().principal);
+      response.set_canceled(true);
+      response.set_cancel_reason(CancelReasonOf(denial));
+      Answer(response);
+      return absl::OkStatus();
+    }
     std::optional<Error> refusal = FindRefusal(request, watch.range());
     if (!refusal.has_value() &&
         !held_.TryResize({watches_.size() + 1, held_.amount().bytes + BytesOf(watch)}).ok()) {
@@ -196,9 +203,10 @@ class WatchCall final : public FrontCall {
     const tenants::Revision revision = keyspace().revision();
     watch.cursor = {watch.start == 0 ? revision + 1 : watch.start, 0};
     starts_.insert(watch.start);
-    if (watch.cursor.revision - revision > kMaxLead || watch.cursor.revision < keyspace().compacted()) {
+    if (watch.cursor.revision - revision > kMaxLead ||
+        watch.cursor.revision < keyspace().compacted()) {
       ReportCompaction(watch);
-    } else if (watch.cursor > revision) {
+    } else if (watch.cursor.revision > revision) {
       context().watches.Add(grant().tenant, revision, watch);
     } else {
       Enqueue(watch);

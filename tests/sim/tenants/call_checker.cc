@@ -44,6 +44,7 @@ CallStart CallChecker::Begin(uint64_t tenant) {
 
 bool CallChecker::IsRefusal(const CallStart& start, const absl::Status& status) {
   const bool is_denial = status == ToStatus(etcd::Error::kPermissionDenied) ||
+                         status == ToStatus(etcd::Error::kPermissionsChanged) ||
                          status.message().find("tenant create") != absl::string_view::npos;
   KVORUM_CHECK(!is_denial || start.tenant->newest().settings->state() == v1::TENANT_STATE_DELETING,
                "invariant 57 TenantReply: {} exists, and its caller gets {}", start.tenant->name(),

@@ -120,6 +120,11 @@ class WatchStream final : public SimEtcdCall {
   }
 
   void OnCreated(const etcdserverpb::WatchResponse& response) {
+    if (const absl::Status denial = ToStatus(etcd::Error::kPermissionDenied);
+        response.cancel_reason() == etcd::CancelReasonOf(denial) &&
+        CallChecker::IsRefusal(start(), denial)) {
+      return;
+    }
     const auto requested = requested_.extract(response.watch_id());
     KVORUM_CHECK(!requested.empty() && !response.canceled(),
                  "invariant 59 TenantWatch: a valid request is answered with {}",
