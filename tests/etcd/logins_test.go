@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
@@ -84,6 +85,30 @@ func TestALoginOutlastsProvisioningAndRestarts(t *testing.T) {
 	requireMatch(t, postJSON(t, c.Members[1], "kv/put", `{"key":"YQ=="}`, "Authorization", token), `^401 .*"error":"etcdserver: invalid auth token"`)
 }
 
+func TestCallsWithoutAQuorum(t *testing.T) {
+	t.Parallel()
+	c, ctx := cluster.Start(t, cluster.Options{}), bounded(t)
+	addTenant(c, "app")
+	survivor := c.Members[0]
+	for _, m := range c.Others(survivor) {
+		m.Kill()
+	}
+	login := make(chan error, 1)
+	auth := pb.NewAuthClient(dial(t, c.MembersOf("app")[0], false).connection)
+	go func() {
+		login <- failure(auth.Authenticate(ctx, &pb.AuthenticateRequest{Name: "app", Password: passwordOf("app")}))
+	}()
+
+	members := pb.NewClusterClient(dial(t, survivor, false).connection)
+	requireEqual(t, "members", len(ok(members.MemberList(ctx, &pb.MemberListRequest{}))(t).Members), 3)
+	requireError(t, failure(members.MemberList(ctx, &pb.MemberListRequest{Linearizable: true})), rpctypes.ErrTimeout)
+	_, err := cluster.Output(etcdctl(c.Members[:1], "snapshot", "save", filepath.Join(c.Dir, "snapshot.db")))
+	requireMatch(t, fmt.Sprint(err), "backup save --stale")
+	// The login has now waited for twice the timeout of other calls.
+	c.Members[1].Launch()
+	cluster.Must(t, <-login)
+}
+
 func TestManyLoginsWaitForTheirTurn(t *testing.T) {
 	t.Parallel()
 	c, ctx := cluster.Start(t, cluster.Options{Size: 1, NoTenant: true}), bounded(t)
@@ -108,6 +133,35 @@ func TestManyLoginsWaitForTheirTurn(t *testing.T) {
 	}
 	requireEqual(t, "logins that succeeded", outcomes[nil], count/2)
 	requireEqual(t, "logins with a wrong password", outcomes[rpctypes.ErrAuthFailed], count/2)
+}
+
+func TestCallersWithoutAValidLogin(t *testing.T) {
+	t.Parallel()
+	c, ctx := cluster.Start(t, cluster.Options{Size: 1, NoTenant: true}), bounded(t)
+	m := c.Members[0]
+	ok(addTenant(c, "app").Put(ctx, "key", strings.Repeat("x", 5000)))(t)
+	requireMatch(t, postJSON(t, m, "cluster/member/list", ""), `^200 .*"clientURLs":\["`+m.URL())
+	requireMatch(t, postJSON(t, m, "auth/status", ""), `^200 .*"enabled":true`)
+	status := ok(c.Client(clientv3.Config{}).Status(ctx, m.URL()))(t)
+	requireEqual(t, "what the status shows", fmt.Sprint(status.Header.Revision, status.DbSize, status.Leader != 0), "0 1 true")
+	requireMatch(t, postJSON(t, m, "kv/range", `{"key":"YQ=="}`), `^400 .*"error":"etcdserver: user name is empty"`)
+
+	stream := ok(pb.NewWatchClient(dial(t, m, false).connection).Watch(withToken(ctx, "ended.1.token")))(t)
+	for range 2 {
+		cluster.Must(t, stream.Send(createRequest(&pb.WatchCreateRequest{Key: []byte("key")})))
+		response := ok(stream.Recv())(t)
+		requireEqual(t, "the creation is cancelled", response.Created && response.Canceled && response.WatchId == -1, true)
+		requireEqual(t, "the reason", response.CancelReason, rpctypes.ErrGRPCInvalidAuthToken.Error())
+	}
+
+	changeTenant(c, "bind", "app", "--principal=User:reader", "--read-only", passwordFlag(c, "reader"))
+	requireError(t, failure(logIn(c, "reader").Put(ctx, "key", "")), rpctypes.ErrPermissionDenied)
+	for _, user := range []string{"app", "app", "stranger"} {
+		requireMatch(t, postJSON(t, m, "auth/authenticate", `{"name":"`+user+`","password":"wrong"}`), `^400 `)
+	}
+	awaitOutput(t, m.Process, `principal="User:reader" method=etcd/Put operation=USE resource="tenant:app" address="127.0.0.1"`)
+	awaitOutput(t, m.Process, `method=etcd/Authenticate operation=LOGIN resource="User:stranger"`)
+	requireEqual(t, "lines for two failed logins", strings.Count(m.Log(), `principal="User:app" method=etcd/Authenticate`), 1)
 }
 
 func TestProbesAndForeignHeaders(t *testing.T) {

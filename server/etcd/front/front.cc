@@ -120,7 +120,12 @@ std::shared_ptr<Call> Front::Open(CallHead head, CallSink& sink) {
   if (grant.ok()) {
     return context_->open(head, *std::move(grant), sink);
   }
-  return StartCall(*context_, &MakeDeferredCall, head, Grant::WithoutTenant(head), sink);
+  // Clients make these calls before they log in. They then show nothing about a tenant's data.
+  const bool is_public =
+      head.token.empty() && (head.method == Method::kMemberList || head.method == Method::kStatus ||
+                             head.method == Method::kAuthStatus);
+  return StartCall(*context_, is_public ? &MakeMaintenanceCall : &MakeDeferredCall, head,
+                   Grant::WithoutTenant(head), sink);
 }
 
 const Member& Front::member() const { return context_->member; }

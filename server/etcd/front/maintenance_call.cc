@@ -22,29 +22,42 @@ class MaintenanceCall final : public FrontCall {
       case Method::kCompact:
         return Compact(message);
       case Method::kMemberList:
-        ListMembers();
-        break;
+        return ListMembers(message);
       case Method::kStatus:
         ReportStatus();
         break;
       case Method::kAlarm:
         return Alarm(message);
       case Method::kAuthStatus:
-        ReportAuthStatus();
+        WhenCurrent([this] { ReportAuthStatus(); });
         break;
       case Method::kHealth:
         WhenCurrent([this] { Reply(std::string()); });
         break;
       default:
+        KVORUM_RETURN_IF_ERROR(CheckMaintainer());
         ReplyWithHeader(etcdserverpb::DefragmentResponse());
         break;
     }
     return absl::OkStatus();
   }
 
+  absl::Status CheckMaintainer() const {
+    return user().can_maintain() ? absl::OkStatus() : ToStatus(Error::kPermissionDenied);
+  }
+
+  // A caller without a login learns no revision.
+  etcdserverpb::ResponseHeader Header() const {
+    if (grant().tenant != 0) {
+      return CurrentHeader();
+    }
+    const tenants::Tenant* owner = context().access.OwnerOfPort(grant().port);
+    return context().member.MakeHeader(owner == nullptr ? 0 : owner->id(), 0);
+  }
+
   template <typename Response>
   void ReplyWithHeader(Response response) {
-    *response.mutable_header() = CurrentHeader();
+    *response.mutable_header() = Header();
     Reply(response);
   }
 
@@ -58,7 +71,33 @@ class MaintenanceCall final : public FrontCall {
 
   bool IsVoter(NodeId node) const { return std::ranges::count(context().member.voters, node) > 0; }
 
-  void ListMembers() {
+  absl::Status ListMembers(std::string_view message) {
+    etcdserverpb::MemberListRequest request;
+    KVORUM_RETURN_IF_ERROR(Parse(message, request));
+    if (request.linearizable()) {
+      WhenCurrent([this] { ReportMembers(); });
+    } else {
+      ReportMembers();
+    }
+    return absl::OkStatus();
+  }
+
+  // Returns the URL of the call's port on `node`, or an empty string if it has none.
+  std::string UrlOf(NodeId node) const {
+    const Member& member = context().member;
+    const EtcdMember self{member.config.url, member.config.port_offset};
+    const EtcdMember* found =
+        node == member.config.node_id ? &self : member.view.tenants->members.Find(node.value());
+    if (found == nullptr || grant().port == 0) {
+      return found == nullptr ? "" : found->url;
+    }
+    return found->port_offset.has_value()
+               ? fmt::format("{}:{}", found->url.substr(0, found->url.rfind(':')),
+                             grant().port + *found->port_offset)
+               : "";
+  }
+
+  void ReportMembers() {
     const Member& member = context().member;
     const NodeId self = member.config.node_id;
     std::vector<NodeId> nodes = member.voters;
@@ -71,10 +110,8 @@ class MaintenanceCall final : public FrontCall {
       listed.set_id(MemberIdOf(node));
       listed.set_name(fmt::format("kvorum-{}", node));
       listed.set_islearner(!IsVoter(node));
-      if (node == self) {
-        listed.add_clienturls(member.config.url);
-      } else if (const EtcdMember* found = member.view.tenants->members.Find(node.value())) {
-        listed.add_clienturls(found->url);
+      if (std::string url = UrlOf(node); !url.empty()) {
+        listed.add_clienturls(std::move(url));
       }
     }
     ReplyWithHeader(std::move(response));
@@ -82,18 +119,21 @@ class MaintenanceCall final : public FrontCall {
 
   void ReportStatus() {
     const Member& member = context().member;
-    const v1::TenantRecord& settings = *tenant().settings;
     const Offset applied = member.view.provenance.end_offset;
     etcdserverpb::StatusResponse response;
     response.set_version(kServedVersion);
     response.set_storageversion(kServedVersion);
     // etcd's database is never empty, and clients' tests rely on that.
-    response.set_dbsize(std::max<int64_t>(keyspace().bytes() + keyspace().history_bytes(), 1));
+    response.set_dbsize(1);
+    if (grant().tenant != 0) {
+      const v1::TenantRecord& settings = *tenant().settings;
+      response.set_dbsize(std::max<int64_t>(keyspace().bytes() + keyspace().history_bytes(), 1));
+      response.set_dbsizequota(settings.max_bytes() + settings.max_history_bytes());
+    }
     response.set_dbsizeinuse(response.dbsize());
-    response.set_dbsizequota(settings.max_bytes() + settings.max_history_bytes());
     response.set_raftindex(std::max(applied, member.leader.high_watermark).value());
     response.set_raftappliedindex(applied.value());
-    response.set_raftterm(CurrentHeader().raft_term());
+    response.set_raftterm(Header().raft_term());
     response.set_islearner(!IsVoter(member.config.node_id));
     response.mutable_downgradeinfo();
     if (member.leader.leader_id.has_value()) {
@@ -107,19 +147,23 @@ class MaintenanceCall final : public FrontCall {
   absl::Status Alarm(std::string_view message) {
     etcdserverpb::AlarmRequest request;
     KVORUM_RETURN_IF_ERROR(Parse(message, request));
+    if (request.action() != etcdserverpb::AlarmRequest::GET) {
+      KVORUM_RETURN_IF_ERROR(CheckMaintainer());
+    }
     if (request.action() == etcdserverpb::AlarmRequest::ACTIVATE) {
       return absl::UnimplementedError(
           "kvorum: tenants have no alarms; to stop writes, run `kvorumctl tenant bind "
           "--read-only`");
     }
-    ReplyWithHeader(etcdserverpb::AlarmResponse());
+    WhenCurrent([this] { ReplyWithHeader(etcdserverpb::AlarmResponse()); });
     return absl::OkStatus();
   }
 
   void ReportAuthStatus() {
     etcdserverpb::AuthStatusResponse response;
-    response.set_enabled(context().member.view.tenants->shared_password_count > 0);
-    response.set_authrevision(1);
+    const tenants::Tenant* owner = context().access.OwnerOfPort(grant().port);
+    response.set_enabled(context().access.IsAuthenticationOn(grant().port));
+    response.set_authrevision(1 + (owner == nullptr ? 0 : owner->settings->auth_changes()));
     ReplyWithHeader(std::move(response));
   }
 };

@@ -29,6 +29,16 @@ class SnapshotCall final : public FrontCall {
     }
   }
 
+  // etcdctl would repeat the call endlessly after a timeout.
+  void OnTick(TimePoint now) override {
+    if (writer_ == nullptr && now >= give_up_at_) {
+      Finish(absl::FailedPreconditionError(
+          "kvorum: a snapshot needs a leader, and this member reaches none; to save the member's "
+          "own state, run `kvorumctl backup save --stale`"));
+    }
+    FrontCall::OnTick(now);
+  }
+
  private:
   static constexpr size_t kChunkBytes = size_t{32} << 10;
   static constexpr int64_t kUnitsPerItem = 4;
@@ -54,6 +64,8 @@ class SnapshotCall final : public FrontCall {
       writer_ = std::make_unique<etcd_snapshot::Writer>(content_.revision());
       Schedule();
     });
+    ClearDeadline();
+    give_up_at_ = context().host.ReadClock().now + kCallTimeout;
     return absl::OkStatus();
   }
 
@@ -94,6 +106,7 @@ class SnapshotCall final : public FrontCall {
   }
 
   Budget::Lease place_;
+  TimePoint give_up_at_ = kNever;
   etcdserverpb::ResponseHeader header_;
   tenants::Keyspace content_;
   tenants::Keyspace::Keys::const_iterator next_key_;
