@@ -89,8 +89,17 @@ func TestEtcdctl(t *testing.T) {
 	version := ok(http.Get(c.Members[0].URL() + "/version"))(t)
 	defer version.Body.Close()
 	requireMatch(t, string(ok(io.ReadAll(version.Body))(t)), `"etcdserver":"3\.7\.\d+","etcdcluster":"3\.7\.0"`)
+	run("user add root:secret", `^User root created`)
+	run("user add bob:other", `^User bob created`)
+	run("role add app", `^Role app created`)
+	run("role grant-permission app read app/ --prefix", `^Role app updated`)
+	run("user grant-role bob app", `^Role app is granted to user bob`)
+	run("auth enable", `Authentication Enabled`)
+	run("auth status", `^Authentication Status: true\n`)
+	run("--user bob:other role get app", `KV Read:\n\t\[app/, app0\) \(prefix app/\)\nKV Write:\n$`)
+	run("--user bob:other put app/a denied", `(?s)^FAILED .*permission denied`)
+	run("--user root:secret auth disable", `^Authentication Disabled`)
 	if !c.Etcd {
-		run("user add bob:secret", `(?s)^FAILED .*Unimplemented.*kvorumctl tenant`)
 		run("member remove 1", `(?s)^FAILED .*Unimplemented.*kvorumctl quorum`)
 	}
 }

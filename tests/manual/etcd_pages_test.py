@@ -24,9 +24,14 @@ def blocks_of(page: str) -> list[tuple[str, str]]:
     return re.findall(r"```sh\n(.*?)```(?:\n\n```text\n(.*?)```)?", page, re.DOTALL)
 
 
-def start_dev_cluster(box: Sandbox) -> tuple[Terminal, str]:
+def free_port(box: Sandbox) -> str:
+    return box.free_address().rpartition(":")[2]
+
+
+def start_dev_cluster(box: Sandbox, own_port: str) -> tuple[Terminal, str]:
     """Runs the guide's first command on free ports. Returns a second terminal, and the address for etcd's clients."""
     [command] = re.findall(r"```bash\n(kvorumd dev.*)\n```", GUIDE)
+    command = command.replace("2401-2410", f"{own_port}-{own_port}")
     address = box.free_address()
     dev = box.spawn(*command.split(), *FREE_PORTS, f"--etcd-listener={address}", env={**os.environ, "PATH": PATH})
     endpoints = dev.expect(r"^kvorumd ready.*clients=(\S+)")
@@ -36,9 +41,11 @@ def start_dev_cluster(box: Sandbox) -> tuple[Terminal, str]:
 
 def follow_guide() -> None:
     with Sandbox() as box:
-        terminal, address = start_dev_cluster(box)
+        own_port = free_port(box)
+        terminal, address = start_dev_cluster(box, own_port)
         terminal.paste(f"export ETCDCTL_ENDPOINTS={address}")
-        blocks = [block for block in blocks_of(GUIDE.replace("127.0.0.1:2379", address)) if "https:" not in block[0]]
+        guide = address.join(part.replace("2401", own_port) for part in GUIDE.split("127.0.0.1:2379"))
+        blocks = [block for block in blocks_of(guide) if "https:" not in block[0]]
         assert len(blocks) > 3
         for block in blocks:
             terminal.paste(*block)
@@ -77,7 +84,7 @@ def start_etcd(box: Sandbox, data_dir: str, peer: str) -> str:
 def follow_runbooks() -> None:
     check, move_in, save, restore = blocks_of(RUNBOOKS)
     with Sandbox() as box:
-        terminal, kvorum = start_dev_cluster(box)
+        terminal, kvorum = start_dev_cluster(box, free_port(box))
         terminal.paste("kvorumctl tenant delete dev")
         source = start_etcd(box, "source", f"http://{box.free_address()}")
         peer = f"http://{box.free_address()}"

@@ -21,6 +21,8 @@ std::shared_ptr<FrontCall> MakeMaintenanceCall(FrontCall::Start start);
 std::shared_ptr<FrontCall> MakeSnapshotCall(FrontCall::Start start);
 // Authenticate.
 std::shared_ptr<FrontCall> MakeLoginCall(FrontCall::Start start);
+// The other methods of the Auth service, except AuthStatus.
+std::shared_ptr<FrontCall> MakeAuthCall(FrontCall::Start start);
 // Any call that this member's image would deny. It is decided again on a current image, because
 // this member may not have applied the binding yet.
 std::shared_ptr<FrontCall> MakeDeferredCall(FrontCall::Start start);

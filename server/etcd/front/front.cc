@@ -43,6 +43,22 @@ CallFactory FactoryOf(Method method) {
       return &MakeSnapshotCall;
     case Method::kAuthenticate:
       return &MakeLoginCall;
+    case Method::kAuthEnable:
+    case Method::kAuthDisable:
+    case Method::kUserAdd:
+    case Method::kUserGet:
+    case Method::kUserList:
+    case Method::kUserDelete:
+    case Method::kUserChangePassword:
+    case Method::kUserGrantRole:
+    case Method::kUserRevokeRole:
+    case Method::kRoleAdd:
+    case Method::kRoleGet:
+    case Method::kRoleList:
+    case Method::kRoleDelete:
+    case Method::kRoleGrantPermission:
+    case Method::kRoleRevokePermission:
+      return &MakeAuthCall;
     case Method::kCompact:
     case Method::kMemberList:
     case Method::kAlarm:

@@ -29,13 +29,6 @@ constexpr std::string_view kHealthService = "grpc.health.v1.Health";
 constexpr std::string_view kUseAddVoter = "use `kvorumctl quorum add-voter`";
 constexpr std::string_view kUseStateHash =
     "`kvorumctl quorum describe` prints a controller's state hash";
-constexpr std::string_view kUseBind = "use `kvorumctl tenant bind`";
-constexpr std::string_view kUseUnbind = "use `kvorumctl tenant unbind`";
-constexpr std::string_view kUseDescribe = "use `kvorumctl tenant describe`";
-constexpr std::string_view kHasNoRoles =
-    "permissions cover a whole tenant, so use `kvorumctl tenant bind`";
-constexpr std::string_view kFollowsBindings =
-    "a tenant's bindings decide who must log in, so use `kvorumctl tenant bind` and `unbind`";
 
 constexpr Route kRoutes[] = {
     {kKvService, "Range", "kv/range", Method::kRange},
@@ -60,6 +53,21 @@ constexpr Route kRoutes[] = {
     {kMaintenanceService, "Snapshot", "maintenance/snapshot", Method::kSnapshot},
     {kAuthService, "AuthStatus", "auth/status", Method::kAuthStatus},
     {kAuthService, "Authenticate", "auth/authenticate", Method::kAuthenticate},
+    {kAuthService, "AuthEnable", "auth/enable", Method::kAuthEnable},
+    {kAuthService, "AuthDisable", "auth/disable", Method::kAuthDisable},
+    {kAuthService, "UserAdd", "auth/user/add", Method::kUserAdd},
+    {kAuthService, "UserGet", "auth/user/get", Method::kUserGet},
+    {kAuthService, "UserList", "auth/user/list", Method::kUserList},
+    {kAuthService, "UserDelete", "auth/user/delete", Method::kUserDelete},
+    {kAuthService, "UserChangePassword", "auth/user/changepw", Method::kUserChangePassword},
+    {kAuthService, "UserGrantRole", "auth/user/grant", Method::kUserGrantRole},
+    {kAuthService, "UserRevokeRole", "auth/user/revoke", Method::kUserRevokeRole},
+    {kAuthService, "RoleAdd", "auth/role/add", Method::kRoleAdd},
+    {kAuthService, "RoleGet", "auth/role/get", Method::kRoleGet},
+    {kAuthService, "RoleList", "auth/role/list", Method::kRoleList},
+    {kAuthService, "RoleDelete", "auth/role/delete", Method::kRoleDelete},
+    {kAuthService, "RoleGrantPermission", "auth/role/grant", Method::kRoleGrantPermission},
+    {kAuthService, "RoleRevokePermission", "auth/role/revoke", Method::kRoleRevokePermission},
     {kLockService, "Lock", "lock/lock", Method::kLock},
     {kLockService, "Unlock", "lock/unlock", Method::kUnlock},
     {kElectionService, "Campaign", "election/campaign", Method::kCampaign},
@@ -90,21 +98,6 @@ constexpr Route kRoutes[] = {
      "maintenance/downgrade",
      {},
      "to return to etcd, restore the file of `etcdctl snapshot save` there"},
-    {kAuthService, "AuthEnable", "auth/enable", {}, kFollowsBindings},
-    {kAuthService, "AuthDisable", "auth/disable", {}, kFollowsBindings},
-    {kAuthService, "UserAdd", "auth/user/add", {}, kUseBind},
-    {kAuthService, "UserGet", "auth/user/get", {}, kUseDescribe},
-    {kAuthService, "UserList", "auth/user/list", {}, kUseDescribe},
-    {kAuthService, "UserDelete", "auth/user/delete", {}, kUseUnbind},
-    {kAuthService, "UserChangePassword", "auth/user/changepw", {}, kUseBind},
-    {kAuthService, "UserGrantRole", "auth/user/grant", {}, kHasNoRoles},
-    {kAuthService, "UserRevokeRole", "auth/user/revoke", {}, kHasNoRoles},
-    {kAuthService, "RoleAdd", "auth/role/add", {}, kHasNoRoles},
-    {kAuthService, "RoleGet", "auth/role/get", {}, kUseDescribe},
-    {kAuthService, "RoleList", "auth/role/list", {}, kUseDescribe},
-    {kAuthService, "RoleDelete", "auth/role/delete", {}, kHasNoRoles},
-    {kAuthService, "RoleGrantPermission", "auth/role/grant", {}, kHasNoRoles},
-    {kAuthService, "RoleRevokePermission", "auth/role/revoke", {}, kHasNoRoles},
 };
 
 void AddSchema(Route& route) {

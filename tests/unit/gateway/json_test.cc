@@ -108,7 +108,7 @@ TEST_F(JsonGatewayTest, GivesEtcdsErrors) {
   expect(Get("/v3/kv/range"), "501", R"({"code":12,"message":"Method Not Allowed",)");
   expect(Get("/v2/keys"), "404", "404 page not found\n");
   expect(PostOnce("/version", ""), "405", "Allow: GET\r\n");
-  expect(PostOnce("/v3/auth/user/add", "{}"), "501", "`kvorumctl tenant bind`");
+  expect(PostOnce("/v3/cluster/member/add", "{}"), "501", "`kvorumctl quorum add-voter`");
   expect(PostOnce("/v3/kv/put", "{}", "Authorization: bad\r\n"), "401",
          R"({"code":16,"message":"etcdserver: invalid auth token",)");
   expect(PostOnce("/v3/watch", "{}", "Authorization: bad\r\n"), "401",
