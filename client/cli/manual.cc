@@ -288,6 +288,8 @@ kvorumctl tenant unbind patroni --principal User:monitor
 kvorumctl tenant import patroni snapshot.db --dry-run
 # Restore one tenant from that file
 kvorumctl tenant import patroni snapshot.db --replace
+# Move an etcd in with its users, roles and passwords
+kvorumctl tenant import vitess snapshot.db --with-users
 # Delete a tenant
 kvorumctl tenant delete patroni
 

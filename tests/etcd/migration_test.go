@@ -169,7 +169,7 @@ func TestMigrationReadsTheSnapshotAndTheDatabaseOfEachEtcd(t *testing.T) {
 			client := c.Client(clientv3.Config{})
 			for _, file := range []string{saved, database} {
 				before := ok(client.Put(bounded(t), "replaced", ""))(t).Header.Revision
-				requireCtl(t, c, 0, "cannot be imported: alice", "tenant", "import", cluster.Tenant, file, "--replace", "--yes")
+				requireCtl(t, c, 0, `not imported: alice \(no role\).*--with-users`, "tenant", "import", cluster.Tenant, file, "--replace", "--yes")
 				c.AwaitHealthy()
 				imported := readContents(t, client)
 				requireSameContents(t, imported, original)

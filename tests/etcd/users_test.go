@@ -3,6 +3,7 @@ package etcd_test
 import (
 	"fmt"
 	"io"
+	"syscall"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -104,4 +105,54 @@ func TestAWatchEndsWithItsPermission(t *testing.T) {
 	ok(root.UserChangePassword(ctx, "app", "new"))(t)
 	requireMatch(t, postJSON(t, c.Members[0], "lease/grant", `{"TTL":60}`, "Authorization", token), `^401 `)
 	requireEvent(t, root, kept, "/app/key", "changed")
+}
+
+func TestMigrationKeepsUsersRolesAndPasswords(t *testing.T) {
+	t.Parallel()
+	source, ctx := cluster.Start(t, cluster.Options{Etcd: true, Size: 1}), bounded(t)
+	admin := source.Client(clientv3.Config{})
+	for _, name := range []string{"shop", "billing"} {
+		ok(admin.UserAdd(ctx, name, passwordOf(name)))(t)
+		grantPrefix(t, admin, name)
+		ok(admin.Put(ctx, "/"+name+"/key", name))(t)
+	}
+	ok(admin.RoleGrantPermission(ctx, "billing", "/shop/key", "", clientv3.PermissionType(clientv3.PermRead)))(t)
+	ok(admin.RoleGrantPermission(ctx, "billing", "log/", "\x00", clientv3.PermissionType(clientv3.PermWrite)))(t)
+	ok(admin.UserAddWithOptions(ctx, "machine", "", &clientv3.UserAddOptions{NoPassword: true}))(t)
+	withoutAuthentication := saveSnapshot(t, source)
+	enableAuthentication(t, admin, passwordOf("root"))
+	file := source.Dir + "/users.db"
+	ok(cluster.Output(etcdctl(source.Members, "--user=root:"+passwordOf("root"), "snapshot", "save", file)))(t)
+
+	c := cluster.Start(t, cluster.Options{Size: 1, NoTenant: true})
+	c.CreateTenant("app", "User:earlier", passwordFlag(c, "earlier"))
+	requireCtl(t, c, 0, `not imported: billing \(role billing\), machine \(no role\)`, "tenant", "import", "app", file, "--dry-run")
+	requireCtl(t, c, 1, "--port", "tenant", "import", "app", file, "--with-users")
+	changeTenant(c, "alter", "app", "--port=main")
+	requireCtl(t, c, 2, "authentication on", "tenant", "import", "app", withoutAuthentication, "--with-users")
+	requireCtl(t, c, 0, "4 users and 2 roles", "tenant", "import", "app", file, "--with-users")
+	c.Ctl("snapshot", "make")
+	c.Restart(syscall.SIGTERM)
+
+	describe := func(c *cluster.Cluster) (text string) {
+		root, anonymous := logIn(c, "root"), c.Client(clientv3.Config{})
+		for _, user := range ok(root.UserList(ctx))(t).Users {
+			text += fmt.Sprintln(user, ok(root.UserGet(ctx, user))(t).Roles)
+		}
+		for _, role := range ok(root.RoleList(ctx))(t).Roles {
+			text += fmt.Sprintln(role, ok(root.RoleGet(ctx, role))(t).Perm)
+		}
+		for _, user := range []string{"shop", "billing", "machine", "earlier"} {
+			for _, password := range []string{passwordOf(user), passwordOf(user) + "\x00", "wrong"} {
+				text += fmt.Sprintln(user, failure(anonymous.Authenticate(ctx, user, password)))
+			}
+		}
+		for _, client := range []*clientv3.Client{logIn(c, "shop"), logIn(c, "billing"), anonymous} {
+			for _, key := range []string{"/shop/key", "/billing/key", "log/1"} {
+				text += fmt.Sprintln(key, failure(client.Get(ctx, key)), failure(client.Put(ctx, key, "")))
+			}
+		}
+		return text
+	}
+	requireEqual(t, "the users and their permissions", describe(c), describe(source))
 }

@@ -1,5 +1,4 @@
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <chrono>
@@ -8,9 +7,11 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "client/cli/json.h"
 #include "client/cli/tenant/calls.h"
+#include "client/cli/tenant/etcd_users.h"
 #include "client/cli/tenant/mapped_file.h"
 #include "client/cli/tenant/text.h"
 #include "client/common/etcd_snapshot/reader.h"
@@ -33,6 +34,7 @@ struct TenantImportArgs {
   std::string name;
   std::string path;
   bool replaces = false;
+  bool with_users = false;
   bool is_sure = false;
 };
 
@@ -68,6 +70,13 @@ class TenantImporter {
     }
     if (const std::string obstacle = FindObstacle(*tenant); !obstacle.empty()) {
       return context_.Refuse(obstacle, ExitCode::kConflict);
+    }
+    if (args_.with_users) {
+      Reading<v1::ImportTenantRequest::Users> users = ImportedUsersOf(snapshot_);
+      if (!users.value || !tenant->has_port()) {
+        return context_.Refuse(users.value ? kOldControllersText : users.why);
+      }
+      users_ = *std::move(users.value);
     }
     PrintNotes();
     if (args_.replaces && tenant->key_count() > 0 && !context_.dry_run &&
@@ -142,11 +151,12 @@ class TenantImporter {
       context_.err << Format("note: the import detaches {} from leases that no longer exist\n",
                              TenantCountText(orphan_count_, "key"));
     }
-    if (!snapshot_.users.empty()) {
+    if (!snapshot_.users.empty() && !args_.with_users) {
       context_.err << Format(
-          "note: etcd's users and passwords cannot be imported: {}. Add each with `kvorumctl "
-          "tenant bind {} --principal User:NAME --password-file FILE`\n",
-          fmt::format("{}", fmt::join(snapshot_.users, ", ")), args_.name);
+          "note: the tenant keeps its own users, and these are not imported: {}. To keep their "
+          "passwords and permissions, add --with-users. `kvorumctl tenant bind` would give a user "
+          "all keys\n",
+          EtcdUsersText(snapshot_.users));
     }
   }
 
@@ -154,6 +164,9 @@ class TenantImporter {
   bool Send() {
     request_.set_name(args_.name);
     request_.set_import_id(import_id_);
+    if (users_.has_value() && !request_.has_content()) {
+      *request_.mutable_users() = *users_;
+    }
     const auto answer =
         context_.client->ImportTenant(WithTenantOptions(context_, std::exchange(request_, {})));
     if (answer.ok()) {
@@ -241,6 +254,10 @@ class TenantImporter {
 
   void PrintResult() const {
     if (context_.json()) {
+      std::vector<std::string_view> users;
+      for (const etcd_snapshot::User& user : snapshot_.users) {
+        users.push_back(user.name);
+      }
       // Revisions are strings, as in the JSON of all messages.
       context_.out << JsonLine(
           {{"tenant", args_.name},
@@ -250,13 +267,18 @@ class TenantImporter {
            {"lease_count", lease_count()},
            {"bytes", total_bytes_},
            {"detached_key_count", orphan_count_},
-           {"users", snapshot_.users}});
+           {"users", users}});
       return;
     }
     context_.out << Format("{} {} ({}) and {} of revision {} into tenant {}\n",
                            context_.dry_run ? "would import" : "imported",
                            TenantCountText(key_count(), "key"), TenantSizeText(total_bytes_),
                            TenantCountText(lease_count(), "lease"), snapshot_.revision, args_.name);
+    if (users_.has_value()) {
+      context_.out << Format("The file's {} and {} replace all those of the tenant.\n",
+                             TenantCountText(users_->users_size(), "user"),
+                             TenantCountText(users_->roles_size(), "role"));
+    }
     if (!context_.dry_run) {
       context_.out << Format("The tenant continues at revision {}.\n", revision_);
     }
@@ -269,6 +291,7 @@ class TenantImporter {
   int64_t total_bytes_ = 0;
   int64_t orphan_count_ = 0;
   uint64_t import_id_ = 0;
+  std::optional<v1::ImportTenantRequest::Users> users_;
   v1::ImportTenantRequest request_;
   size_t step_bytes_ = 0;
   int64_t revision_ = 0;
@@ -301,6 +324,8 @@ void AddTenantImportCommand(CLI::App& app, CommandContext& context) {
                   "member/snap/db")
       ->required();
   command.add_flag("--replace", args->replaces, "Delete the tenant's keys and leases first");
+  command.add_flag("--with-users", args->with_users,
+                   "Replace the tenant's users and roles with those of the file");
   command.add_flag("--yes", args->is_sure,
                    "Confirm that --replace deletes keys. A script must pass it");
   AddDryRunFlag(command, context);

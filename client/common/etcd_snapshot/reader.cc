@@ -176,9 +176,11 @@ class BucketWalker {
 struct MessageFields {
   std::array<int64_t, kLeaseField + 1> integers{};
   std::array<std::string_view, kLeaseField + 1> strings{};
+  std::vector<std::string_view> list;
 };
 
-std::optional<MessageFields> ParseFields(std::string_view bytes) {
+// Collects all values of the string field `list_field`, unless that is 0.
+std::optional<MessageFields> ParseFields(std::string_view bytes, uint64_t list_field = 0) {
   if (bytes.size() > INT32_MAX) {
     return std::nullopt;
   }
@@ -198,6 +200,9 @@ std::optional<MessageFields> ParseFields(std::string_view bytes) {
     } else if ((tag & 7) == wire_format::kLengthDelimited && value <= rest.size() &&
                in.Skip(static_cast<int>(value))) {
       fields.strings[number] = rest.substr(0, value);
+      if (number == list_field && number != 0) {
+        fields.list.push_back(fields.strings[number]);
+      }
     } else {
       return std::nullopt;
     }
@@ -261,6 +266,32 @@ void KeepLiveKeys(std::vector<Key>& changes) {
   changes.resize(kept);
 }
 
+bool AddUser(std::string_view name, std::string_view message, Snapshot& snapshot) {
+  const std::optional<MessageFields> fields = ParseFields(message, kRolesField);
+  const auto options = fields ? ParseFields(fields->strings[kOptionsField]) : std::nullopt;
+  if (options) {
+    snapshot.users.push_back(
+        {name, fields->strings[kPasswordField], fields->list, options->integers[1] != 0});
+  }
+  return options.has_value();
+}
+
+bool AddRole(std::string_view name, std::string_view message, Snapshot& snapshot) {
+  enum Type { kRead, kWrite, kReadWrite };
+  const std::optional<MessageFields> fields = ParseFields(message, kPermissionsField);
+  Role& role = snapshot.roles.emplace_back(Role{name});
+  return fields && std::ranges::all_of(fields->list, [&role](std::string_view item) {
+           const std::optional<MessageFields> permission = ParseFields(item);
+           if (permission) {
+             const int64_t type = permission->integers[kTypeField];
+             role.permissions.push_back(
+                 {permission->strings[kStartField], permission->strings[kEndField],
+                  type == kRead || type == kReadWrite, type == kWrite || type == kReadWrite});
+           }
+           return permission.has_value();
+         });
+}
+
 absl::Status ReadBuckets(std::string_view file, const Meta& meta, Snapshot& snapshot) {
   BucketWalker walker(file, meta);
   std::map<std::string_view, std::string_view> buckets;
@@ -279,8 +310,11 @@ absl::Status ReadBuckets(std::string_view file, const Meta& meta, Snapshot& snap
   walk(kKeyBucket, AddChange);
   walk(kLeaseBucket, AddLease);
   walk(kMetaBucket, AddCompaction);
-  walk(kUserBucket, [](std::string_view name, std::string_view, Snapshot& out) {
-    out.users.push_back(name);
+  walk(kUserBucket, AddUser);
+  walk(kRoleBucket, AddRole);
+  walk(kAuthBucket, [](std::string_view name, std::string_view value, Snapshot& out) {
+    out.is_authentication_on =
+        out.is_authentication_on || (name == kAuthEnabled && value == "\x01");
     return true;
   });
   return walker.status();

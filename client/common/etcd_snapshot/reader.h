@@ -9,12 +9,33 @@
 
 namespace kvorum::etcd_snapshot {
 
+struct User {
+  std::string_view name;
+  std::string_view password = {};  // a bcrypt hash; empty if no password can log in
+  std::vector<std::string_view> roles = {};
+  bool has_no_password = false;  // it cannot get one either
+};
+
+struct Role {
+  struct Permission {
+    std::string_view key;
+    std::string_view range_end;
+    bool reads = false;
+    bool writes = false;
+  };
+
+  std::string_view name;
+  std::vector<Permission> permissions = {};
+};
+
 // The current state of an etcd. It borrows the bytes of the file.
 struct Snapshot {
   int64_t revision = 1;
   std::vector<Key> keys;  // sorted by key; etcd can leave a key whose lease no longer exists
   std::vector<Lease> leases;
-  std::vector<std::string_view> users;
+  std::vector<User> users;
+  std::vector<Role> roles;
+  bool is_authentication_on = false;
   bool has_hash = false;  // false for a member's `db`, whose values cannot be verified
 };
 

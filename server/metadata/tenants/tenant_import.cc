@@ -9,6 +9,7 @@
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
 #include "server/metadata/tenants/tenant_credentials.h"
+#include "server/metadata/tenants/tenant_access.h"
 #include "server/metadata/tenants/tenant_writes.h"
 #include "server/metadata/tenants/tenants_commands.h"
 
@@ -180,6 +181,15 @@ absl::StatusOr<CommandResult<v1::ImportTenantResponse>> Execute(
     KVORUM_ASSIGN_OR_RETURN(*record.mutable_tenant(),
                             FinishTenantImport(context, *tenant, request.finish()));
     result.response.set_revision(record.tenant().revision());
+  }
+  if (request.has_users() && record.has_tenant()) {
+    v1::TenantRecord with_users = record.tenant();
+    KVORUM_RETURN_IF_ERROR(tenants::ReplaceUsers(context.image, request.users(), with_users));
+    if (request.has_finish()) {
+      with_users.set_change(
+          fmt::format("{}, with {} users", with_users.change(), with_users.bindings_size()));
+      *record.mutable_tenant() = std::move(with_users);
+    }
   }
   return result;
 }

@@ -93,7 +93,7 @@ TEST(EtcdSnapshotTest, PrepareStopsAtItsBudget) {
 }
 
 // The file comes from these commands: put a 1, put a 2, put gone x, a lease of 600 s, put leased y
-// with that lease, user add alice, del gone.
+// with that lease, user add alice --no-password, del gone.
 TEST(EtcdSnapshotTest, ReadsTheLiveKeysOfAFileThatEtcdSaved) {
   const std::string file = SnapshotExample("saved-by-3.4");
   const auto read = Read(file);
@@ -102,7 +102,10 @@ TEST(EtcdSnapshotTest, ReadsTheLiveKeysOfAFileThatEtcdSaved) {
   EXPECT_EQ(read->leases[0].ttl_seconds, 600);
   EXPECT_THAT(read->keys, ElementsAre(Key{"a", "2", 2, 3, 2, 0},
                                       Key{"leased", "y", 5, 5, 1, read->leases[0].id}));
-  EXPECT_THAT(read->users, ElementsAre("alice"));
+  ASSERT_EQ(read->users.size(), 1U);
+  EXPECT_EQ(read->users[0].name, "alice");
+  EXPECT_TRUE(read->users[0].has_no_password);
+  EXPECT_FALSE(read->is_authentication_on);
   EXPECT_EQ(read->revision, 6);
 }
 
