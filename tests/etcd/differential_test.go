@@ -27,11 +27,12 @@ var (
 type side struct {
 	*cluster.Cluster
 	endpoints []*endpoint
+	token     string // of the next calls
 }
 
 func startSide(t *testing.T, options cluster.Options) *side {
 	if options.Etcd {
-		options.Flags = []string{"--unsafe-no-fsync"}
+		options.Flags = []string{"--unsafe-no-fsync", "--bcrypt-cost=4", "--auth-token-ttl=100000"}
 	}
 	s := &side{Cluster: cluster.Start(t, options)}
 	s.connect(t)
@@ -57,7 +58,7 @@ func (s *side) at(r route) *endpoint { return s.endpoints[r.member%len(s.endpoin
 func (s *side) call(r route, m method, requests ...proto.Message) []answer {
 	ctx, cancel := context.WithTimeout(context.Background(), cluster.Timeout)
 	defer cancel()
-	answers := collect(s.at(r).start(ctx, r.over, m, requests...))
+	answers := collect(s.at(r).start(withToken(ctx, s.token), r.over, m, requests...))
 	if m == rangeStreamMethod {
 		return mergeChunks(answers)
 	}
@@ -100,7 +101,11 @@ func (d *differential) route() route {
 
 // catchUp prepares a member for a call that it may answer from its own state.
 func (d *differential) catchUp(r route) route {
-	d.sides[1].read(d.t, r.member, &pb.RangeRequest{Key: fromKey})
+	subject := *d.sides[1]
+	subject.token = ""
+	if answers := subject.call(route{r.member, overGRPC}, authStatusMethod, &pb.AuthStatusRequest{}); answers[0].message == nil {
+		d.t.Fatalf("member %d does not catch up: %v", r.member, answers)
+	}
 	return r
 }
 
@@ -120,7 +125,7 @@ func (d *differential) check(r route, m method, request proto.Message, answers [
 			list[i] = mask(request, list[i])
 		}
 	}
-	if !slices.EqualFunc(answers[0], answers[1], func(a, b answer) bool { return a.err == b.err && proto.Equal(a.message, b.message) }) {
+	if !slices.EqualFunc(answers[0], answers[1], isSameAnswer) {
 		d.reportDifference(fmt.Sprintf("%s over %s: %s", m.name, r.over, brief(request)), answers[0], answers[1])
 	}
 	for _, a := range answers[0] {
@@ -213,10 +218,8 @@ func (d *differential) step() {
 	d.compare(d.route(), putMethod, d.putRequest())
 }
 
-// restart takes turns between the ways in which the subject recovers its state.
-func (d *differential) restart(round int) {
-	d.compareEvents()
-	d.closeStreams(0)
+// restartSubject takes turns between the ways in which the subject recovers its state.
+func (d *differential) restartSubject(round int) {
 	subject := d.sides[1]
 	switch round % 3 {
 	case 0:
@@ -233,6 +236,12 @@ func (d *differential) restart(round int) {
 		subject.AwaitHealthy()
 	}
 	subject.connect(d.t)
+}
+
+func (d *differential) restart(round int) {
+	d.compareEvents()
+	d.closeStreams(0)
+	d.restartSubject(round)
 	d.compareState()
 	d.compare(d.route(), rangeMethod, &pb.RangeRequest{Key: fromKey, RangeEnd: fromKey, Revision: d.compacted})
 	d.openStream()
@@ -261,11 +270,15 @@ func (d *differential) moveToEtcd() {
 	d.compare(d.route(), putMethod, &pb.PutRequest{Key: d.word(), PrevKv: true})
 }
 
-func TestDifferential(t *testing.T) {
-	d := &differential{
+func startDifferential(t *testing.T) *differential {
+	return &differential{
 		generator: &generator{Rand: rand.New(rand.NewPCG(*seed, 0)), compacted: 1}, t: t, errors: map[string]int{},
 		sides: [2]*side{startSide(t, cluster.Options{Etcd: true, Size: 1}), startSide(t, cluster.Options{Etcd: *onEtcd})},
 	}
+}
+
+func TestDifferential(t *testing.T) {
+	d := startDifferential(t)
 	d.compareState()
 	d.compare(d.route(), compactMethod, &pb.CompactionRequest{Revision: 1})
 	d.openStream()
@@ -284,9 +297,13 @@ func TestDifferential(t *testing.T) {
 	d.compareEvents()
 	d.closeStreams(0)
 	d.moveToEtcd()
+	d.logSummary(rounds - 1)
+}
+
+func (d *differential) logSummary(restarts int) {
 	var report strings.Builder
 	for _, text := range slices.Sorted(maps.Keys(d.errors)) {
 		fmt.Fprintf(&report, "\n%6d %s", d.errors[text], text)
 	}
-	t.Logf("%d calls, %d revisions, %d events, %d restarts. Errors over gRPC:%s", d.calls, d.revision, d.events, rounds-1, &report)
+	d.t.Logf("%d calls, %d revisions, %d events, %d restarts. Errors over gRPC:%s", d.calls, d.revision, d.events, restarts, &report)
 }

@@ -17,6 +17,17 @@ import (
 
 var sizeAndLimit = regexp.MustCompile(`larger than max \(\d+ vs\. \d+\)`)
 
+var (
+	withoutLogin = regexp.MustCompile(`user name is empty|invalid auth token`)
+	malformed    = regexp.MustCompile(`is provided|duplicate key|too many operations|too large lease TTL|RangeStream does not support`)
+)
+
+// isSameAnswer compares masked answers. Kvorum checks a login before it reads the request, and etcd afterwards.
+func isSameAnswer(reference, subject answer) bool {
+	return reference.err == subject.err && proto.Equal(reference.message, subject.message) ||
+		malformed.MatchString(reference.err) && withoutLogin.MatchString(subject.err)
+}
+
 // withoutOlderFields removes the fields of a JSON error that Kvorum keeps from etcd 3.5.
 func withoutOlderFields(object map[string]any) map[string]any {
 	if inStream, isStream := object["error"].(map[string]any); isStream {
@@ -59,6 +70,14 @@ func mask(request proto.Message, a answer) answer {
 		maskLeases(request.(*pb.RangeRequest), response)
 	case *pb.RangeStreamResponse:
 		maskLeases(request.(*pb.RangeRequest), response.RangeResponse)
+	case *pb.AuthenticateResponse:
+		response.Token = ""
+	case *pb.AuthStatusResponse:
+		response.Header.Revision = 0 // a caller without a login learns no revision
+	case *pb.WatchResponse:
+		if withoutLogin.MatchString(response.CancelReason) {
+			response.Header.Revision = 0
+		}
 	case *pb.TxnResponse:
 		maskRangesInTxn(request.(*pb.TxnRequest), response)
 	case *pb.LeaseGrantResponse:
