@@ -314,7 +314,7 @@ void OnResponse(RaftState& state, const ResponseReceived& event) {
 }
 
 void OnRequestFailed(RaftState& state, const RequestFailed& event) {
-  const bool was_fetch = state.fetch_target == event.to;
+  const bool was_fetch = state.fetch_target == event.to || state.probing.beside == event.to;
   if (!FinishRequest(state, event.to, event.id) || state.retirement.has_value()) {
     return;
   }

@@ -90,7 +90,7 @@ void SendFetch(RaftState& state, const Voter& to, bool is_probe) {
       is_probe ? std::min(state.config.request_timeout, state.config.election_timeout)
                : state.config.request_timeout + max_wait;
   Send(state, to, std::move(request), timeout);
-  state.fetch_target = to.key.node_id;
+  (state.fetch_target.has_value() ? state.probing.beside : state.fetch_target) = to.key.node_id;
 }
 
 bool AsksVotersAnyway(const RaftState& state) {
@@ -155,6 +155,16 @@ void MaybeProbe(RaftState& state) {
   } else {
     OnProbeFailed(state);
   }
+}
+
+// Raft rule F8. A voter leaves a silent leader at its fetch deadline, by campaigning. An observer
+// asks the others from then on, without waiting for the end of its fetch from that leader.
+TimePoint ProbeBesideFetchAt(const RaftState& state) {
+  const auto* follower = std::get_if<Follower>(&state.role);
+  const bool may_probe = follower != nullptr && !MayElect(state) &&
+                         state.fetch_target == follower->leader_id() &&
+                         !state.probing.beside.has_value() && state.pending_writes.empty();
+  return may_probe ? std::max(follower->fetch_deadline, state.probing.next) : kNever;
 }
 
 // The leader's process is gone: campaign soon, in turns, without waiting for the fetch timeout.
@@ -369,6 +379,9 @@ void PollFetching(RaftState& state) {
     }
   }
   if (!MayFetch(state)) {
+    if (ProbeBesideFetchAt(state) <= now) {
+      MaybeProbe(state);
+    }
     return;
   }
   const Voter* leader = LeaderToFetchFrom(state);
@@ -380,6 +393,9 @@ void PollFetching(RaftState& state) {
       SendFetchSnapshot(state, *leader);
     } else {
       SendFetch(state, *leader, /*is_probe=*/false);
+    }
+    if (ProbeBesideFetchAt(state) <= now) {
+      MaybeProbe(state);
     }
   } else if (state.pending_writes.empty() && !IsAsking(state, leader)) {
     MaybeProbe(state);
@@ -413,7 +429,7 @@ TimePoint FetchingDeadline(const RaftState& state) {
     earliest = follower->fetch_deadline;  // from then on clients are not told of this leader
   }
   if (!MayFetch(state)) {
-    return earliest;
+    return std::min(earliest, ProbeBesideFetchAt(state));
   }
   const Voter* leader = LeaderToFetchFrom(state);
   if (state.pending_writes.empty() && !IsAsking(state, leader)) {

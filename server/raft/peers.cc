@@ -57,6 +57,9 @@ bool FinishRequest(RaftState& state, NodeId id, CorrelationId correlation) {
   if (state.fetch_target == id) {
     state.fetch_target.reset();
   }
+  if (state.probing.beside == id) {
+    state.probing.beside.reset();
+  }
   return true;
 }
 

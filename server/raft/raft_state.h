@@ -230,6 +230,7 @@ struct Probing {
   uint32_t failures = 0;       // in a row
   std::optional<NodeId> last;  // whom the turn has come to
   std::optional<Voter> told;   // whom somebody in an older epoch follows: asked out of turn
+  std::optional<NodeId> beside;  // the peer of a probe that runs beside a fetch from the leader
 };
 
 // All of a replica's consensus state. Owned by RaftCore; loop thread only. Behaviour is in free

@@ -36,6 +36,7 @@ LeftBehind LeaveRole(RaftState& state) {
   }
   state.peers.clear();
   state.fetch_target.reset();
+  state.probing.beside.reset();
   state.pending_writes.DropHeldRequests();
   return left;
 }

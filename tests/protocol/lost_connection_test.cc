@@ -122,6 +122,27 @@ TEST(LostConnectionTest, ObserverDoesNotCampaign) {
   EXPECT_EQ(node.role(), Role::kFollower);
 }
 
+TEST(LostConnectionTest, ObserverAsksTheOtherVotersWhileItsFetchIsUnanswered) {
+  TestNode node(7, VotersUpTo(3));
+  node.Follow(3, 1);
+  node.AnswerFetch({}, std::nullopt);
+  ASSERT_THAT(node.TakeSendsOf<FetchRequest>(), SizeIs(1));
+  const RaftState& state = node.core().state();
+  node.RunFor(std::get<Follower>(state.role).fetch_deadline - node.now() - milliseconds(1));
+  EXPECT_THAT(node.TakeSendsOf<FetchRequest>(), SizeIs(0));
+
+  node.RunFor(milliseconds(1));
+  auto probes = node.TakeSendsOf<FetchRequest>();
+  ASSERT_THAT(probes, SizeIs(1));
+  const NodeId first = state.probing.beside.value();
+  EXPECT_NE(first, NodeId(3));
+  node.Fail(probes.at(0), SendFailure::kOther);
+  node.RunFor(milliseconds(100));
+  EXPECT_THAT(node.TakeSendsOf<FetchRequest>(), SizeIs(1));
+  EXPECT_NE(state.probing.beside.value(), first);
+  EXPECT_EQ(state.fetch_target, NodeId(3));
+}
+
 TEST(LostConnectionTest, KilledLeaderIsReplacedWithinMilliseconds) {
   for (const int voters : {3, 5}) {
     TestCluster cluster(voters);

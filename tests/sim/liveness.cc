@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 
 #include "server/base/check.h"
 #include "tests/sim/checkers/checks.h"
@@ -18,22 +17,6 @@ using std::chrono::seconds;
 
 constexpr Duration kCheckInterval = milliseconds(100);
 constexpr Duration kProgressLimit = seconds(30);
-
-// Estimates how long an observer can follow a leader that is among `silent` unreachable nodes. It
-// alternates between a fetch from that leader and a probe of the next node, and can know each node
-// both as a voter and as a bootstrap server.
-Duration LongestSearch(const SimOptions& options, int64_t silent) {
-  return (options.request_timeout + options.fetch_max_wait + options.election_timeout) * 2 * silent;
-}
-
-// Returns true if an observer follows one of the `silent` nodes.
-bool HasStrandedObserver(const World& world, const std::set<NodeId>& silent) {
-  return std::ranges::any_of(world.controllers, [&](const auto& controller) {
-    const SimProcess* process = controller.second->process();
-    return process != nullptr && !world.IsVoter(controller.first) &&
-           silent.contains(process->node().core().leader_id().value_or(raft::kAnyNode));
-  });
-}
 
 }  // namespace
 
@@ -173,16 +156,11 @@ void Liveness::Run() {
     client->Stop();
   }
   const SimOptions& options = world_.options;
-  const Duration limit =
-      options.election_timeout * 10 + seconds(30) + options.broker_session_timeout * 2;
-  TimePoint deadline = world_.queue.now() + limit;
-  const TimePoint search_end = world_.queue.now() + LongestSearch(options, std::ssize(others_));
+  const TimePoint deadline = world_.queue.now() + options.election_timeout * 10 + seconds(30) +
+                             options.broker_session_timeout * 2;
   std::string missing = Missing();
   while (!missing.empty() && world_.queue.now() < deadline) {
     RunFor(kCheckInterval);
-    if (world_.queue.now() <= search_end && HasStrandedObserver(world_, others_)) {
-      deadline = world_.queue.now() + limit;
-    }
     // Whoever shut down or lost its disk during the fault phase may only exit now.
     for (const auto& [id, machine] : world_.controllers) {
       if (!others_.contains(id) && !machine->is_up()) {
