@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/base/mutants.h"
+#include "server/publish/filtered_image_cursor.h"
 #include "server/publish/filtered_log.h"
 
 namespace kvorum::publish {
@@ -19,6 +20,16 @@ EncodedUpdate EncodeBookmark(const v1::Position& position, const LeaderView& lea
   bookmark.set_leader_epoch(leader.epoch.value());
   bookmark.set_high_watermark(leader.high_watermark.value());
   return EncodeUpdate(update);
+}
+
+bool IsSnapshotWithin(std::shared_ptr<const MetadataImage> image,
+                      std::shared_ptr<const SubscriptionFilter> filter, size_t bytes) {
+  FilteredImageCursor cursor(WithoutTenants(std::move(image)), std::move(filter));
+  size_t total = 0;
+  for (v1::MetadataRecord record; total <= bytes && cursor.Next(record);) {
+    total += record.ByteSizeLong();
+  }
+  return total <= bytes;
 }
 
 }  // namespace
@@ -221,6 +232,10 @@ StreamCursor::Need StreamCursor::Fill(MessageBuilder& message) {
 }
 
 bool StreamCursor::IsNextWithin(size_t bytes) const {
+  if (phase_ == Phase::kLocating && is_empty_ && filter_ != nullptr) {
+    std::shared_ptr<const MetadataImage> image = state_.Image();  // without one, Fill adds nothing
+    return image == nullptr || IsSnapshotWithin(std::move(image), filter_, bytes);
+  }
   const CommittedTail& ring = ring_ == nullptr ? state_.tail() : *ring_;
   return phase_ == Phase::kDone || (phase_ == Phase::kTail && commits_.is_between_commits() &&
                                     ring.IsWithin(position().offset, bytes));

@@ -49,7 +49,8 @@ class StreamCursor {
   // Returns the error that keeps the stream from starting, or OK. Fill sets it.
   const absl::Status& failure() const { return failure_; }
 
-  // Returns true if the next Fill adds at most about `bytes`, and starts no snapshot or log read.
+  // Returns true if the next Fill adds at most about `bytes`, and leaves no snapshot or log read
+  // unfinished.
   bool IsNextWithin(size_t bytes) const;
   // Returns an estimate of the memory that the cursor keeps for its later messages.
   size_t BufferedBytes() const;

@@ -208,6 +208,18 @@ TEST_F(StreamIsolationTest, PausedWatchesOfOneValueAreChargedOnceToAnOwnerThatHo
   EXPECT_EQ(Used("stream_buffers").bytes, 0U);
 }
 
+TEST_F(StreamIsolationTest, ASmallNewWatchBeginsWhilePausedOnesFillItsOwnersShare) {
+  config.buffer_max_bytes = 2 << 20;
+  Start();
+  PublishPut("marker");
+  PublishLargeEntries();
+  for (int i = 0; i < 20; ++i) {
+    OpenUnread(UserCaller("alice"), Watch(""));
+  }
+  ASSERT_FALSE(streams.back().outstanding) << "the share is not full";
+  EXPECT_EQ(Open(UserCaller("alice"), Watch("marker")).entries, 1);
+}
+
 TEST_F(StreamIsolationTest, StalledAndWaitingStreamsEndButOneThatIsReadDoesNot) {
   config.buffer_max_bytes = 2 << 20;
   Start();
