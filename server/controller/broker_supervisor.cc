@@ -17,6 +17,7 @@
 #include "server/metadata/features/features_commands.h"
 #include "server/metadata/record_codec.h"
 #include "server/metadata/request_checks.h"
+#include "server/metadata/restored_image.h"
 #include "server/metadata/topics/partition_moves.h"
 
 namespace kvorum::controller {

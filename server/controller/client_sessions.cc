@@ -13,6 +13,8 @@
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
 #include "server/metadata/request_checks.h"
+#include "server/metadata/restored_image.h"
+#include "server/metadata/sessions/live_session.h"
 #include "server/metadata/sessions/locks.h"
 #include "server/metadata/sessions/sessions_commands.h"
 

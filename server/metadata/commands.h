@@ -4,7 +4,7 @@
 #include <utility>
 #include <variant>
 
-#include "server/base/errors.h"
+#include "kvorum/v1/schema_lists.h"
 #include "server/metadata/acls/acls_commands.h"
 #include "server/metadata/acls/blocks_commands.h"
 #include "server/metadata/balance/balance_commands.h"
@@ -47,6 +47,20 @@ using CommandRequest =
                  v1::AlterEntryLimitsRequest, v1::UpdateEntryRequest, v1::CreateTenantRequest,
                  v1::AlterTenantRequest, v1::DeleteTenantRequest, v1::ImportTenantRequest>;
 
+// The commands that a transaction cannot hold.
+using NoOperation =
+    std::variant<v1::BlockPrincipalRequest, v1::UnblockPrincipalRequest, v1::RegisterBrokerRequest,
+                 v1::AlterPartitionRequest, v1::AllocateProducerIdsRequest, v1::OpenSessionRequest,
+                 v1::CloseSessionRequest, v1::EnableKafkaRequest, v1::ResumeKafkaRequest,
+                 v1::HandBackRequest, v1::SetPolicyRequest, v1::DeletePolicyRequest,
+                 v1::AlterBalanceRequest, v1::AssignReplicasToDirsRequest, v1::CommitRequest,
+                 v1::ClaimPartitionsRequest, v1::AlterEntryLimitsRequest, v1::CreateTenantRequest,
+                 v1::AlterTenantRequest, v1::DeleteTenantRequest, v1::ImportTenantRequest>;
+static_assert(std::variant_size_v<CommandRequest> ==
+                  std::variant_size_v<std::variant<KVORUM_OPERATIONS>> +
+                      std::variant_size_v<NoOperation>,
+              "a command is an Operation in protos/kvorum/v1/metadata.proto, or a NoOperation");
+
 // Every request that reads it: those with a Query.
 using QueryRequest =
     std::variant<v1::GetEntryRequest, v1::ListEntriesRequest, v1::ListBrokersRequest,
@@ -70,59 +84,5 @@ auto QueryAny(const std::variant<Requests...>&)
                                             std::declval<const Requests&>()))::value_type...>;
 using CommandResponse = decltype(ExecuteAny(std::declval<CommandRequest>()));
 using QueryResponse = decltype(QueryAny(std::declval<QueryRequest>()));
-
-// Those that a transaction may hold.
-// Calls `visitor` with the request in `operation` and where its answer belongs in `result`.
-template <typename Visitor>
-absl::Status VisitOperation(const v1::Operation& operation, v1::OperationResult& result,
-                            Visitor visitor) {
-  switch (operation.operation_case()) {
-    case v1::Operation::kPutEntry:
-      return visitor(operation.put_entry(), *result.mutable_put_entry());
-    case v1::Operation::kDeleteEntry:
-      return visitor(operation.delete_entry(), *result.mutable_delete_entry());
-    case v1::Operation::kCreateTopics:
-      return visitor(operation.create_topics(), *result.mutable_create_topics());
-    case v1::Operation::kDeleteTopics:
-      return visitor(operation.delete_topics(), *result.mutable_delete_topics());
-    case v1::Operation::kCreatePartitions:
-      return visitor(operation.create_partitions(), *result.mutable_create_partitions());
-    case v1::Operation::kAlterConfigs:
-      return visitor(operation.alter_configs(), *result.mutable_alter_configs());
-    case v1::Operation::kAlterClientQuotas:
-      return visitor(operation.alter_client_quotas(), *result.mutable_alter_client_quotas());
-    case v1::Operation::kCreateAcls:
-      return visitor(operation.create_acls(), *result.mutable_create_acls());
-    case v1::Operation::kDeleteAcls:
-      return visitor(operation.delete_acls(), *result.mutable_delete_acls());
-    case v1::Operation::kAlterUserScramCredentials:
-      return visitor(operation.alter_user_scram_credentials(),
-                     *result.mutable_alter_user_scram_credentials());
-    case v1::Operation::kUpdateFeatures:
-      return visitor(operation.update_features(), *result.mutable_update_features());
-    case v1::Operation::kElectLeaders:
-      return visitor(operation.elect_leaders(), *result.mutable_elect_leaders());
-    case v1::Operation::kAlterPartitionReassignments:
-      return visitor(operation.alter_partition_reassignments(),
-                     *result.mutable_alter_partition_reassignments());
-    case v1::Operation::kDrainBroker:
-      return visitor(operation.drain_broker(), *result.mutable_drain_broker());
-    case v1::Operation::kUndrainBroker:
-      return visitor(operation.undrain_broker(), *result.mutable_undrain_broker());
-    case v1::Operation::kUnregisterBroker:
-      return visitor(operation.unregister_broker(), *result.mutable_unregister_broker());
-    case v1::Operation::kPutExpiringEntry:
-      return visitor(operation.put_expiring_entry(), *result.mutable_put_expiring_entry());
-    case v1::Operation::kDeleteEntries:
-      return visitor(operation.delete_entries(), *result.mutable_delete_entries());
-    case v1::Operation::kUpdateEntry:
-      return visitor(operation.update_entry(), *result.mutable_update_entry());
-    case v1::Operation::OPERATION_NOT_SET:
-      break;
-  }
-  return MakeError(ErrorReason::INVALID_REQUEST,
-                   "it is empty, or of a kind that this version does not know; set one of the "
-                   "mutations, not a transaction or what a broker reports");
-}
 
 }  // namespace kvorum

@@ -13,9 +13,6 @@
 
 namespace kvorum {
 
-// The feature whose level is that of the log's own language; record_visit.h has the levels.
-inline constexpr char kMetadataVersionFeature[] = "metadata.version";
-
 // The levels of kMetadataVersionFeature that a process can work with. Plain value.
 struct LevelRange {
   int32_t min = kMinMetadataLevel;

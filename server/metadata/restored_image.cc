@@ -9,12 +9,10 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/brokers/broker_fencing.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/metadata_delta.h"
-#include "server/metadata/sessions/locks.h"
-#include "server/metadata/topics/election_rules.h"
+#include "server/metadata/record_visit.h"
 
 namespace kvorum {
 namespace {
@@ -170,6 +168,46 @@ absl::StatusOr<std::shared_ptr<const MetadataImage>> RestoredImage(
     delta.Replay(HoldBrokersBack(), last);
   }
   return delta.Apply(provenance);
+}
+
+bool AreBrokersHeldBack(const ConfigsImage& configs) {
+  const std::string* of_all = configs.Find({v1::CONFIG_RESOURCE_TYPE_BROKER, "", kUnfenceEnable});
+  return of_all != nullptr && *of_all == "false";
+}
+
+bool MayHaveLostLocks(const MetadataImage& image, uint64_t generation) {
+  if (const auto& last = image.sessions().last_grant; last != nullptr) {
+    return last->generation() != generation;
+  }
+  // The first lock can be newer than the backup. A take-over from KRaft also counts as restored,
+  // but has lost nothing.
+  return WasRestored(image.provenance()) && !image.kafka().is_enabled();
+}
+
+Duration LongestSessionTtl(const MetadataImage& image) {
+  int64_t longest_ms = image.sessions().longest_ttl_ms();
+  for (const auto& [id, session] : image.sessions().sessions) {
+    longest_ms = std::max(longest_ms, session->ttl_ms());
+  }
+  return std::chrono::milliseconds(longest_ms);
+}
+
+std::optional<v1::MetadataRecord> RaiseLongestTtl(const MetadataImage& image, uint64_t generation,
+                                                  int64_t ttl_ms) {
+  if (image.features().metadata_level() < kTenantIsolationLevel ||
+      ttl_ms <= image.sessions().longest_ttl_ms()) {
+    return std::nullopt;
+  }
+  v1::MetadataRecord record;
+  v1::LockNumberRecord& bound = *record.mutable_lock_number();
+  if (const auto& last = image.sessions().last_grant; last != nullptr) {
+    bound = *last;
+  } else if (!MayHaveLostLocks(image, generation)) {
+    bound.set_generation(
+        generation);  // no restored cluster has generation 0, so its wait continues
+  }
+  bound.set_longest_ttl_ms(ttl_ms);
+  return record;
 }
 
 }  // namespace kvorum

@@ -2,8 +2,10 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 
 #include "absl/status/statusor.h"
+#include "server/base/time.h"
 #include "server/metadata/metadata_image.h"
 
 namespace kvorum {
@@ -38,5 +40,21 @@ enum class RestoredBrokers {
 absl::StatusOr<std::shared_ptr<const MetadataImage>> RestoredImage(
     const std::shared_ptr<const MetadataImage>& backup, RestoredBrokers brokers,
     int64_t restore_time_s = 0);
+
+// Returns true if broker.unfence.enable is false for all brokers. A restore sets it that way.
+bool AreBrokersHeldBack(const ConfigsImage& configs);
+
+// Returns true if a client may still hold a lock that a restore or a recovery has lost. No lock is
+// granted until EndLockWait is applied (metadata rule K9).
+bool MayHaveLostLocks(const MetadataImage& image, uint64_t generation);
+
+// Returns the longest time to live of any present session, or from level 12 on of any earlier one.
+// It takes O(sessions).
+Duration LongestSessionTtl(const MetadataImage& image);
+
+// Returns the record that stores `ttl_ms` as the longest time to live of a session. Returns nullopt
+// if a longer one is stored, or if the metadata level cannot store it.
+std::optional<v1::MetadataRecord> RaiseLongestTtl(const MetadataImage& image, uint64_t generation,
+                                                  int64_t ttl_ms);
 
 }  // namespace kvorum

@@ -9,6 +9,7 @@
 
 #include "server/base/overloaded.h"
 #include "server/metadata/acls/caller.h"
+#include "server/metadata/make_change.h"
 #include "server/metadata/metadata_image.h"
 #include "server/metadata/record_visit.h"
 
@@ -113,14 +114,6 @@ std::string ToLogText(const Caller* caller) {
   const std::string_view principal = caller == nullptr ? "" : std::string_view(caller->principal);
   const std::string_view address = caller == nullptr ? "" : std::string_view(caller->address);
   return fmt::format("principal={:?} address={:?}", principal, address);
-}
-
-ThingChange MakeChange(v1::ThingKind kind, ThingChange::Effect effect, std::string name) {
-  ThingChange change;
-  change.set_kind(kind);
-  change.set_effect(effect);
-  change.set_name(std::move(name));
-  return change;
 }
 
 }  // namespace kvorum

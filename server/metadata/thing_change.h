@@ -24,7 +24,4 @@ std::string ToLogText(const v1::ThingChange& change);
 // Formats a caller as principal="User:alice" address="10.0.0.7". Both are empty for nullptr.
 std::string ToLogText(const Caller* caller);
 
-// Builds the result of a domain's ChangeOf.
-v1::ThingChange MakeChange(v1::ThingKind kind, v1::ThingChange::Effect effect, std::string name);
-
 }  // namespace kvorum

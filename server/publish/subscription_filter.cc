@@ -19,7 +19,7 @@
 #include "server/metadata/claims/ephemeral_nodes.h"
 #include "server/metadata/entries/entries_commands.h"
 #include "server/metadata/record_visit.h"
-#include "server/metadata/topics/topic_validation.h"
+#include "server/metadata/topics/topic_names.h"
 
 namespace kvorum::publish {
 namespace {

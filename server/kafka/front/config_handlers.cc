@@ -11,7 +11,7 @@
 #include "server/kafka/view/names.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/configs/configs_commands.h"
-#include "server/metadata/topics/topic_validation.h"
+#include "server/metadata/topics/topic_names.h"
 
 namespace kvorum::kafka {
 namespace {

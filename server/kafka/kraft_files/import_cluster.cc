@@ -14,7 +14,7 @@
 #include "server/metadata/kafka/kafka_features.h"
 #include "server/metadata/metadata_level.h"
 #include "server/metadata/request_checks.h"
-#include "server/metadata/topics/topic_validation.h"
+#include "server/metadata/topics/topic_names.h"
 
 namespace kvorum::kafka {
 namespace {

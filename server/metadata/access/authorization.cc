@@ -12,7 +12,7 @@
 #include "server/metadata/claims/ephemeral_nodes.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/restored_image.h"
-#include "server/metadata/topics/topic_validation.h"
+#include "server/metadata/topics/topic_names.h"
 
 namespace kvorum {
 namespace {
@@ -385,14 +385,6 @@ absl::Status CheckNotBlocked(const AccessPolicy& policy, const AclsImage& acls,
       KindOf(need.type).reason,
       fmt::format("{} is blocked; an administrator can undo that with `kvorumctl acl unblock`",
                   caller.principal));
-}
-
-bool MayDescribe(const CommandContext& context, v1::AclResourceType type, std::string_view name) {
-  if (context.access == nullptr || context.access->authorization != Authorization::kOn) {
-    return true;
-  }
-  return context.caller != nullptr && Authorizer(context.image.acls(), *context.caller)
-                                          .Allows(v1::ACL_OPERATION_DESCRIBE, type, name);
 }
 
 absl::Status RefuseForItem(int index, const absl::Status& fault) {

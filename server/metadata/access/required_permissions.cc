@@ -412,4 +412,8 @@ void AppendPermissions(const v1::CommitRequest& request, RequiredPermissions& ne
   }
 }
 
+void AppendPermissions(const v1::ReportSizesRequest& request, RequiredPermissions& needs) {
+  needs.AddBroker(request.broker_id());
+}
+
 }  // namespace kvorum

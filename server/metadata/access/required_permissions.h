@@ -139,6 +139,7 @@ void AppendPermissions(const v1::HeartbeatRequest& request, RequiredPermissions&
 void AppendPermissions(const v1::AcknowledgeMetadataRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::HoldSessionRequest& request, RequiredPermissions& needs);
 void AppendPermissions(const v1::DigestMetadataRequest& request, RequiredPermissions& needs);
+void AppendPermissions(const v1::ReportSizesRequest& request, RequiredPermissions& needs);
 // These need nothing beyond the rule of their method.
 inline void AppendPermissions(const v1::AlterEntryLimitsRequest&, RequiredPermissions&) {}
 inline void AppendPermissions(const v1::UnregisterBrokerRequest&, RequiredPermissions&) {}

@@ -13,8 +13,6 @@ inline constexpr int kMaxAclFiltersPerRequest = 25;  // each looks at every entr
 inline constexpr size_t kMaxAclsDeletedPerRequest = 10'000;
 inline constexpr size_t kMaxAclTextBytes = 249;
 inline constexpr size_t kMaxAclPrincipalBytes = 1'024;  // a certificate's subject can be long
-// The only name a CLUSTER resource has (Kafka's Resource.CLUSTER_NAME).
-inline constexpr char kAclClusterName[] = "kafka-cluster";
 
 // An identical binding answers the id it has. Faults of an item: INVALID_REQUEST, LIMIT_EXCEEDED.
 absl::StatusOr<CommandResult<v1::CreateAclsResponse>> Execute(const CommandContext& context,

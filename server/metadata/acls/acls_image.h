@@ -19,6 +19,9 @@
 
 namespace kvorum {
 
+// The only name a CLUSTER resource has (Kafka's Resource.CLUSTER_NAME).
+inline constexpr char kAclClusterName[] = "kafka-cluster";
+
 // All of a binding, in an order that has together what applies to a resource. Views of a binding.
 struct AclKey {
   std::string_view principal;

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <string>
 
-#include "server/metadata/acls/acls_commands.h"
-
 namespace kvorum {
 namespace {
 

@@ -13,7 +13,7 @@
 #include "absl/strings/match.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/access/authorization.h"
+#include "server/metadata/access/access_policy.h"
 #include "server/metadata/acls/acl_filter.h"
 #include "server/metadata/acls/acls_commands.h"
 #include "server/metadata/item_status.h"

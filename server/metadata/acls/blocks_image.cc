@@ -7,7 +7,7 @@
 #include "server/base/check.h"
 #include "server/base/crc32c.h"
 #include "server/metadata/entity_hash.h"
-#include "server/metadata/thing_change.h"
+#include "server/metadata/make_change.h"
 
 namespace kvorum {
 

@@ -11,7 +11,6 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/access/required_permissions.h"
 #include "server/metadata/balance/balance_state.h"
 #include "server/metadata/balance/manual_moves.h"
 #include "server/metadata/balance/size_reports.h"
@@ -403,10 +402,6 @@ void UpdateOutcome(const v1::BalanceChange& change, v1::BalanceOutcome& outcome)
   } else if (change.action() == v1::BalanceChange::ACTION_CANCEL) {
     outcome.Clear();
   }
-}
-
-void AppendPermissions(const v1::ReportSizesRequest& request, RequiredPermissions& needs) {
-  needs.AddBroker(request.broker_id());
 }
 
 }  // namespace kvorum

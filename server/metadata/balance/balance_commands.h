@@ -21,7 +21,6 @@ inline bool MayGrow(const v1::AlterBalanceRequest& request, const MetadataImage&
          request.change().action() != v1::BalanceChange::ACTION_CANCEL;
 }
 
-void AppendPermissions(const v1::ReportSizesRequest& request, RequiredPermissions& needs);
 // These need nothing beyond the rule of their method.
 inline void AppendPermissions(const v1::AlterBalanceRequest&, RequiredPermissions&) {}
 inline void AppendPermissions(const v1::DescribeBalanceRequest&, RequiredPermissions&) {}

@@ -12,6 +12,7 @@
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/entries/owned_entries.h"
 #include "server/metadata/kafka/kafka_features.h"
+#include "server/metadata/restored_image.h"
 
 namespace kvorum {
 namespace {
@@ -58,28 +59,8 @@ void AppendAll(std::vector<v1::MetadataRecord> more, std::vector<v1::MetadataRec
 
 }  // namespace
 
-absl::Status CheckBrokerEpoch(const BrokersImage& brokers, BrokerId id, BrokerEpoch epoch) {
-  const Broker* broker = brokers.Find(id);
-  if (broker == nullptr) {
-    return MakeError(ErrorReason::BROKER_ID_NOT_REGISTERED,
-                     fmt::format("broker {} is not registered; register it first", id));
-  }
-  if (broker->epoch != epoch) {
-    return MakeError(ErrorReason::STALE_BROKER_EPOCH,
-                     fmt::format("broker {} has epoch {} but {} was sent; another process has "
-                                 "registered as it, or this one must register again",
-                                 id, broker->epoch, epoch));
-  }
-  return absl::OkStatus();
-}
-
 bool IsCaughtUp(const Broker& broker, Offset applied_offset) {
   return applied_offset.value() > broker.epoch.value();
-}
-
-bool AreBrokersHeldBack(const ConfigsImage& configs) {
-  const std::string* of_all = configs.Find({v1::CONFIG_RESOURCE_TYPE_BROKER, "", kUnfenceEnable});
-  return of_all != nullptr && *of_all == "false";
 }
 
 bool MayUnfence(const MetadataImage& image, BrokerId id) {

@@ -16,16 +16,9 @@ namespace kvorum {
 // Decisions on a broker's session, as records. Pure; the controller calls them on heartbeats and
 // time-outs. None of these results need be atomic: they may be cut at any point.
 
-// OK if `epoch` is that of the broker's present registration. Else BROKER_ID_NOT_REGISTERED or
-// STALE_BROKER_EPOCH.
-absl::Status CheckBrokerEpoch(const BrokersImage& brokers, BrokerId id, BrokerEpoch epoch);
-
 // True if a broker that has applied everything below `applied_offset` has seen its own
 // registration, and so may be unfenced (KIP-631).
 bool IsCaughtUp(const Broker& broker, Offset applied_offset);
-
-// Returns true if broker.unfence.enable is false for all brokers. A restore sets it that way.
-bool AreBrokersHeldBack(const ConfigsImage& configs);
 
 // False while that config holds the broker back: its own, else that of all.
 bool MayUnfence(const MetadataImage& image, BrokerId id);

@@ -10,8 +10,9 @@
 
 #include "server/base/check.h"
 #include "server/base/crc32c.h"
+#include "server/base/errors.h"
 #include "server/metadata/entity_hash.h"
-#include "server/metadata/thing_change.h"
+#include "server/metadata/make_change.h"
 
 namespace kvorum {
 namespace {
@@ -254,6 +255,21 @@ v1::ThingChange ChangeOf(const v1::UnregisterBrokerRecord& record) {
 }
 v1::ThingChange ChangeOf(const v1::BrokerRegistrationChangeRecord& record) {
   return ChangeOfBroker(record, v1::ThingChange::EFFECT_CHANGED);
+}
+
+absl::Status CheckBrokerEpoch(const BrokersImage& brokers, BrokerId id, BrokerEpoch epoch) {
+  const Broker* broker = brokers.Find(id);
+  if (broker == nullptr) {
+    return MakeError(ErrorReason::BROKER_ID_NOT_REGISTERED,
+                     fmt::format("broker {} is not registered; register it first", id));
+  }
+  if (broker->epoch != epoch) {
+    return MakeError(ErrorReason::STALE_BROKER_EPOCH,
+                     fmt::format("broker {} has epoch {} but {} was sent; another process has "
+                                 "registered as it, or this one must register again",
+                                 id, broker->epoch, epoch));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace kvorum

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "kvorum/v1/common.pb.h"
 #include "kvorum/v1/record.pb.h"
 #include "server/base/ids.h"
@@ -92,5 +93,9 @@ EntityId EntityOf(const v1::BrokerRegistrationChangeRecord& record);
 v1::ThingChange ChangeOf(const v1::RegisterBrokerRecord& record);
 v1::ThingChange ChangeOf(const v1::UnregisterBrokerRecord& record);
 v1::ThingChange ChangeOf(const v1::BrokerRegistrationChangeRecord& record);
+
+// OK if `epoch` is that of the broker's present registration. Else BROKER_ID_NOT_REGISTERED or
+// STALE_BROKER_EPOCH.
+absl::Status CheckBrokerEpoch(const BrokersImage& brokers, BrokerId id, BrokerEpoch epoch);
 
 }  // namespace kvorum

@@ -18,7 +18,6 @@
 #include "server/metadata/claims/ephemeral_nodes.h"
 #include "server/metadata/entries/owned_entries.h"
 #include "server/metadata/features/features_commands.h"
-#include "server/metadata/kafka/kafka_commands.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/topics/partition_moves.h"
 
@@ -222,6 +221,31 @@ absl::Status DuplicateRegistration(const CommandContext& context, const Broker& 
                                "ago; stop that process, or wait for its session to expire",
                                current.id, current.incarnation,
                                context.liveness.HeartbeatAgeMs(current.id).value_or(0)));
+}
+
+// Returns INVALID_REGISTRATION if this is a Kafka cluster and the broker cannot be part of it.
+absl::Status CheckKafkaRegistration(const CommandContext& context,
+                                    const v1::RegisterBrokerRequest& request) {
+  constexpr int32_t kMaxSecurityProtocol = 3;  // SASL_SSL
+  if (!context.image.kafka().is_enabled()) {
+    return absl::OkStatus();
+  }
+  const auto refuse = [&request](std::string_view why) {
+    return MakeError(ErrorReason::INVALID_REGISTRATION,
+                     fmt::format("registration of broker {}: {}", request.broker_id(), why));
+  };
+  for (const VoterLevels& voter : context.voters()) {
+    if (voter.node_id.value() == request.broker_id()) {
+      return refuse("a controller has this id; give the broker another node.id");
+    }
+  }
+  for (const v1::Endpoint& endpoint : request.endpoints()) {
+    if (endpoint.security_protocol() < 0 || endpoint.security_protocol() > kMaxSecurityProtocol) {
+      return refuse(fmt::format("security protocol {} is unknown; use 0 to {}",
+                                endpoint.security_protocol(), kMaxSecurityProtocol));
+    }
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace

@@ -7,7 +7,7 @@
 #include "server/base/errors.h"
 #include "server/metadata/record_visit.h"
 #include "server/metadata/request_checks.h"
-#include "server/metadata/topics/topic_validation.h"
+#include "server/metadata/topics/topic_names.h"
 
 namespace kvorum {
 

@@ -9,7 +9,7 @@
 #include "server/base/status_macros.h"
 #include "server/metadata/record_visit.h"
 #include "server/metadata/request_checks.h"
-#include "server/metadata/topics/topic_validation.h"
+#include "server/metadata/topics/topic_names.h"
 
 namespace kvorum {
 

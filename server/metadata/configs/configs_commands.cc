@@ -21,7 +21,7 @@
 #include "server/metadata/record_codec.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/topics/rule_changes.h"
-#include "server/metadata/topics/topic_validation.h"
+#include "server/metadata/topics/topic_names.h"
 
 namespace kvorum {
 namespace {

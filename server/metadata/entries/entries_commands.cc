@@ -9,10 +9,9 @@
 #include "server/base/check.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/brokers/broker_fencing.h"
 #include "server/metadata/entries/entry_limits.h"
 #include "server/metadata/request_checks.h"
-#include "server/metadata/sessions/sessions_commands.h"
+#include "server/metadata/sessions/live_session.h"
 
 namespace kvorum {
 namespace {

@@ -12,6 +12,7 @@
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/features/kafka_levels.h"
 #include "server/metadata/item_status.h"
 #include "server/metadata/kafka/kafka_features.h"
 #include "server/metadata/kafka/kraft_voters.h"

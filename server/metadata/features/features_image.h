@@ -11,6 +11,9 @@
 
 namespace kvorum {
 
+// The feature whose level is that of the log's own language; record_visit.h has the levels.
+inline constexpr char kMetadataVersionFeature[] = "metadata.version";
+
 // The finalized levels.
 struct FeaturesImage {
   PersistentMap<std::string, int32_t> levels;  // above 0

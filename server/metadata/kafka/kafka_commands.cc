@@ -22,7 +22,6 @@ namespace {
 
 constexpr char kDefaultListenerName[] = "CONTROLLER";
 constexpr size_t kMaxListenerNameBytes = 64;
-constexpr int32_t kMaxSecurityProtocol = 3;  // SASL_SSL
 
 // A validated EnableKafkaRequest.
 struct KafkaSetup {
@@ -262,29 +261,6 @@ absl::StatusOr<v1::DescribeKafkaResponse> Query(const QueryContext& context,
     }
   }
   return response;
-}
-
-absl::Status CheckKafkaRegistration(const CommandContext& context,
-                                    const v1::RegisterBrokerRequest& request) {
-  if (!context.image.kafka().is_enabled()) {
-    return absl::OkStatus();
-  }
-  const auto refuse = [&request](std::string_view why) {
-    return MakeError(ErrorReason::INVALID_REGISTRATION,
-                     fmt::format("registration of broker {}: {}", request.broker_id(), why));
-  };
-  for (const VoterLevels& voter : context.voters()) {
-    if (voter.node_id.value() == request.broker_id()) {
-      return refuse("a controller has this id; give the broker another node.id");
-    }
-  }
-  for (const v1::Endpoint& endpoint : request.endpoints()) {
-    if (endpoint.security_protocol() < 0 || endpoint.security_protocol() > kMaxSecurityProtocol) {
-      return refuse(fmt::format("security protocol {} is unknown; use 0 to {}",
-                                endpoint.security_protocol(), kMaxSecurityProtocol));
-    }
-  }
-  return absl::OkStatus();
 }
 
 std::optional<v1::MetadataRecord> UpdateKafkaQuorum(const KafkaImage& kafka,

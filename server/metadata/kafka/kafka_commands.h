@@ -34,10 +34,6 @@ absl::Status CheckKraftController(const MetadataImage& image, const v1::KafkaVot
 absl::StatusOr<v1::DescribeKafkaResponse> Query(const QueryContext& context,
                                                 const v1::DescribeKafkaRequest& request);
 
-// Returns INVALID_REGISTRATION if this is a Kafka cluster and the broker cannot be part of it.
-absl::Status CheckKafkaRegistration(const CommandContext& context,
-                                    const v1::RegisterBrokerRequest& request);
-
 // Returns the record that tells Kafka brokers about `voters`, or nullopt if they already know.
 // REQUIRES: kafka.is_enabled().
 std::optional<v1::MetadataRecord> UpdateKafkaQuorum(const KafkaImage& kafka,

@@ -6,8 +6,6 @@
 #include <string_view>
 #include <vector>
 
-#include "absl/status/status.h"
-#include "server/metadata/configs/config_keys.h"
 #include "server/metadata/metadata_image.h"
 
 namespace kvorum {
@@ -62,16 +60,6 @@ std::string_view KafkaReleaseOf(int32_t level);
 std::string_view FromKafkaFeatureName(std::string_view name);
 // Converts a feature name to Kafka's spelling. Returns nullopt for our own metadata.version.
 std::optional<std::string_view> ToKafkaFeatureName(std::string_view name);
-
-// Returns INVALID_UPDATE_VERSION unless the controllers of a Kafka cluster can finalize this level.
-absl::Status CheckKafkaFeatureLevel(const MetadataImage& image, std::string_view name,
-                                    int32_t level);
-
-// If `features` turn eligible leader replicas on, inserts the records that make min.insync.replicas
-// the same for all brokers. As in KRaft, a missing cluster-wide value is set to that of the
-// controller's file, `defaults`, which can be null.
-void PrependConfigsForElr(const MetadataImage& image, const StaticConfigs* defaults,
-                          std::vector<v1::MetadataRecord>& features);
 
 // Returns true if the broker has declared that it reads Kafka's metadata.
 bool IsKafkaBroker(const Broker& broker);

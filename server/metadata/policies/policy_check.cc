@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "server/base/errors.h"
-#include "server/metadata/access/authorization.h"
+#include "server/metadata/access/access_policy.h"
 #include "server/metadata/configs/config_keys.h"
 
 namespace kvorum {

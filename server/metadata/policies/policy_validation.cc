@@ -13,7 +13,7 @@
 #include "server/base/status_macros.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/request_checks.h"
-#include "server/metadata/topics/topics_commands.h"
+#include "server/metadata/topics/topic_names.h"
 
 namespace kvorum {
 namespace {

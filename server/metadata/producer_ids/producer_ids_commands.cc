@@ -7,7 +7,6 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/brokers/broker_fencing.h"
 #include "server/metadata/kafka/history_guard.h"
 #include "server/metadata/request_checks.h"
 

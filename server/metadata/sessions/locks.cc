@@ -12,6 +12,7 @@
 #include "server/metadata/entries/entries_commands.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/restored_image.h"
+#include "server/metadata/sessions/live_session.h"
 #include "server/metadata/sessions/sessions_commands.h"
 
 namespace kvorum {
@@ -69,43 +70,8 @@ int64_t NextLockNumber(const CommandContext& context) {
   return last->lock_number() + (last->generation() == context.generation ? 1 : kMoreThanWereLost);
 }
 
-bool MayHaveLostLocks(const MetadataImage& image, uint64_t generation) {
-  if (const auto& last = image.sessions().last_grant; last != nullptr) {
-    return last->generation() != generation;
-  }
-  // The first lock can be newer than the backup. A take-over from KRaft also counts as restored,
-  // but has lost nothing.
-  return WasRestored(image.provenance()) && !image.kafka().is_enabled();
-}
-
-Duration LongestSessionTtl(const MetadataImage& image) {
-  int64_t longest_ms = image.sessions().longest_ttl_ms();
-  for (const auto& [id, session] : image.sessions().sessions) {
-    longest_ms = std::max(longest_ms, session->ttl_ms());
-  }
-  return std::chrono::milliseconds(longest_ms);
-}
-
 v1::MetadataRecord EndLockWait(const CommandContext& context) {
   return NextGrantRecord(context, /*ttl_ms=*/0);
-}
-
-std::optional<v1::MetadataRecord> RaiseLongestTtl(const MetadataImage& image, uint64_t generation,
-                                                  int64_t ttl_ms) {
-  if (image.features().metadata_level() < kTenantIsolationLevel ||
-      ttl_ms <= image.sessions().longest_ttl_ms()) {
-    return std::nullopt;
-  }
-  v1::MetadataRecord record;
-  v1::LockNumberRecord& bound = *record.mutable_lock_number();
-  if (const auto& last = image.sessions().last_grant; last != nullptr) {
-    bound = *last;
-  } else if (!MayHaveLostLocks(image, generation)) {
-    bound.set_generation(
-        generation);  // no restored cluster has generation 0, so its wait continues
-  }
-  bound.set_longest_ttl_ms(ttl_ms);
-  return record;
 }
 
 std::optional<v1::MetadataRecord> DropLongestTtl(const MetadataImage& image, int32_t level) {

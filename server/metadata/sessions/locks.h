@@ -14,18 +14,8 @@ namespace kvorum {
 // grants, so tokens keep pace with the wall clock in Unix microseconds, which stay below 2^53.
 int64_t NextLockNumber(const CommandContext& context);
 
-// Returns true if a client may still hold a lock that a restore or a recovery has lost. No lock is
-// granted until EndLockWait is applied (metadata rule K9).
-bool MayHaveLostLocks(const MetadataImage& image, uint64_t generation);
-// Returns the longest time to live of any present session, or from level 12 on of any earlier one.
-// It takes O(sessions).
-Duration LongestSessionTtl(const MetadataImage& image);
 v1::MetadataRecord EndLockWait(const CommandContext& context);
 
-// Returns the record that stores `ttl_ms` as the longest time to live of a session. Returns nullopt
-// if a longer one is stored, or if the metadata level cannot store it.
-std::optional<v1::MetadataRecord> RaiseLongestTtl(const MetadataImage& image, uint64_t generation,
-                                                  int64_t ttl_ms);
 // Returns the record that removes the longest time to live if `level` cannot store it.
 std::optional<v1::MetadataRecord> DropLongestTtl(const MetadataImage& image, int32_t level);
 

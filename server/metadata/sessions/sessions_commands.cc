@@ -11,6 +11,8 @@
 #include "server/metadata/entries/entries_commands.h"
 #include "server/metadata/paging.h"
 #include "server/metadata/request_checks.h"
+#include "server/metadata/restored_image.h"
+#include "server/metadata/sessions/live_session.h"
 #include "server/metadata/sessions/locks.h"
 
 namespace kvorum {
@@ -19,14 +21,6 @@ namespace {
 constexpr std::chrono::seconds kMinSessionTtl{1};
 constexpr std::chrono::seconds kMaxSessionTtl{3'600};
 constexpr size_t kMaxSessionDescriptionBytes = 256;
-
-absl::Status ValidateSessionId(std::string_view session_id) {
-  if (Uuid::Parse(session_id).has_value()) {
-    return absl::OkStatus();
-  }
-  return InvalidRequest(fmt::format(
-      "session_id {} is not a UUID; use the id that OpenSession returned", ShownText(session_id)));
-}
 
 absl::Status CheckSessionLimits(const CommandContext& context) {
   const SessionsImage& image = context.image.sessions();
@@ -58,21 +52,6 @@ v1::SessionInfo DescribeSession(const MetadataImage& image, const v1::SessionRec
 }
 
 }  // namespace
-
-absl::StatusOr<const v1::SessionRecord*> FindLiveSession(const CommandContext& context,
-                                                         std::string_view session_id) {
-  KVORUM_RETURN_IF_ERROR(ValidateSessionId(session_id));
-  const v1::SessionRecord* session = context.image.sessions().Find(session_id);
-  // A recovery may have lost the end of a session, and the grant of its lock to another.
-  if (session == nullptr || session->generation() != context.generation) {
-    return MakeError(
-        ErrorReason::SESSION_EXPIRED,
-        fmt::format("session {} {}; open another", session_id,
-                    session == nullptr ? "has expired, was closed, or was never opened"
-                                       : "was opened before the cluster was recovered"));
-  }
-  return session;
-}
 
 std::vector<v1::MetadataRecord> EndSession(const MetadataImage& image,
                                            const v1::SessionRecord& session) {

@@ -25,10 +25,6 @@ absl::StatusOr<v1::ListSessionsResponse> Query(const QueryContext& context,
 inline bool MayGrow(const v1::OpenSessionRequest&, const MetadataImage&) { return true; }
 inline bool MayGrow(const v1::CloseSessionRequest&, const MetadataImage&) { return false; }
 
-// Returns the session (never null) if it is usable, or else INVALID_REQUEST or SESSION_EXPIRED.
-absl::StatusOr<const v1::SessionRecord*> FindLiveSession(const CommandContext& context,
-                                                         std::string_view session_id);
-
 // Returns the records that end `session` and delete its ephemeral entries. They fit into one batch.
 std::vector<v1::MetadataRecord> EndSession(const MetadataImage& image,
                                            const v1::SessionRecord& session);

@@ -9,17 +9,6 @@
 #include "server/metadata/tenants/tenant.h"
 
 namespace kvorum {
-namespace {
-
-constexpr std::string_view kPrincipalWithoutCredential = "User:ANONYMOUS";
-
-}  // namespace
-
-bool HasCredential(const v1::TenantRecord& tenant) {
-  return std::ranges::any_of(tenant.bindings(), [](const v1::TenantBinding& binding) {
-    return binding.principal() != kPrincipalWithoutCredential;
-  });
-}
 
 bool IsHeldUntilResume(const MetadataImage& image, const v1::TenantRecord& tenant,
                        uint64_t generation) {

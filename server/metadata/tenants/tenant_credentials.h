@@ -12,11 +12,6 @@
 
 namespace kvorum {
 
-// Returns true if a password or a certificate gives access to the tenant.
-bool HasCredential(const v1::TenantRecord& tenant);
-// Returns true if that holds for any tenant.
-inline bool HasCredentials(const TenantsImage& image) { return image.credential_count > 0; }
-
 // Returns true if the tenant must not serve until `cluster resume`, because the backup can contain
 // credentials that were revoked later.
 bool IsHeldUntilResume(const MetadataImage& image, const v1::TenantRecord& tenant,

@@ -2,15 +2,15 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "server/base/check.h"
 #include "server/base/crc32c.h"
 #include "server/metadata/entity_hash.h"
+#include "server/metadata/make_change.h"
 #include "server/metadata/tenants/memory_use.h"
 #include "server/metadata/tenants/tenant.h"
-#include "server/metadata/tenants/tenant_credentials.h"
-#include "server/metadata/thing_change.h"
 
 namespace kvorum {
 
@@ -271,6 +271,13 @@ v1::ThingChange ChangeOf(const v1::TenantRecord& record) {
 
 v1::ThingChange ChangeOf(const v1::RemoveTenantRecord& record) {
   return MakeChange(v1::THING_KIND_TENANT, v1::ThingChange::EFFECT_REMOVED, record.name());
+}
+
+bool HasCredential(const v1::TenantRecord& tenant) {
+  static constexpr std::string_view kPrincipalWithoutCredential = "User:ANONYMOUS";
+  return std::ranges::any_of(tenant.bindings(), [](const v1::TenantBinding& binding) {
+    return binding.principal() != kPrincipalWithoutCredential;
+  });
 }
 
 }  // namespace kvorum

@@ -117,4 +117,10 @@ inline EntityId EntityOf(const v1::RemoveTenantRecord& record) { return record.t
 v1::ThingChange ChangeOf(const v1::TenantRecord& record);
 v1::ThingChange ChangeOf(const v1::RemoveTenantRecord& record);
 
+// Returns true if a password or a certificate gives access to the tenant.
+bool HasCredential(const v1::TenantRecord& tenant);
+
+// Returns true if that holds for any tenant.
+inline bool HasCredentials(const TenantsImage& image) { return image.credential_count > 0; }
+
 }  // namespace kvorum

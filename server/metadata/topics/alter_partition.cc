@@ -8,14 +8,12 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/brokers/broker_fencing.h"
 #include "server/metadata/item_status.h"
 #include "server/metadata/record_codec.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/topics/named_partition.h"
 #include "server/metadata/topics/partition_change.h"
 #include "server/metadata/topics/partition_info.h"
-#include "server/metadata/topics/topic_validation.h"
 #include "server/metadata/topics/topics_commands.h"
 
 namespace kvorum {

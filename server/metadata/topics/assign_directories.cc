@@ -8,7 +8,6 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/brokers/broker_fencing.h"
 #include "server/metadata/item_status.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/topics/named_partition.h"

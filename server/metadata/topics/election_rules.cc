@@ -14,13 +14,6 @@ ElectionRules ElectionRules::Of(const MetadataImage& image) {
           .marks_empty_replicas = is_kafka};
 }
 
-BrokerId LastLeaderOf(const Partition& partition) {
-  if (partition.leader != kNoLeader) {
-    return partition.leader;
-  }
-  return partition.isr.empty() ? partition.last_known_leader : partition.isr.front();
-}
-
 bool HasItsDirectory(const BrokersImage& brokers, const Partition& partition, BrokerId replica) {
   const Uuid directory = partition.DirectoryOf(replica);
   const Broker* broker = brokers.Find(replica);

@@ -18,9 +18,6 @@ struct ElectionRules {
   friend bool operator==(const ElectionRules&, const ElectionRules&) = default;
 };
 
-// Returns the current or most recent leader, or kNoLeader if it is unknown.
-BrokerId LastLeaderOf(const Partition& partition);
-
 // Returns false if the log directory that holds the replica's records has failed or is missing.
 bool HasItsDirectory(const BrokersImage& brokers, const Partition& partition, BrokerId replica);
 

@@ -250,4 +250,11 @@ Partition DecodeRow(std::string_view row, const DirectoryIds& directory_ids) {
   return partition;
 }
 
+BrokerId LastLeaderOf(const Partition& partition) {
+  if (partition.leader != kNoLeader) {
+    return partition.leader;
+  }
+  return partition.isr.empty() ? partition.last_known_leader : partition.isr.front();
+}
+
 }  // namespace kvorum

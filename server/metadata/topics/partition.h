@@ -127,4 +127,7 @@ inline bool RowHasReplica(std::string_view row, BrokerId broker) {
   return false;
 }
 
+// Returns the current or most recent leader, or kNoLeader if it is unknown.
+BrokerId LastLeaderOf(const Partition& partition);
+
 }  // namespace kvorum

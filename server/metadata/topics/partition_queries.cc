@@ -14,7 +14,7 @@
 #include "server/metadata/paging.h"
 #include "server/metadata/request_checks.h"
 #include "server/metadata/topics/partition_info.h"
-#include "server/metadata/topics/topic_validation.h"
+#include "server/metadata/topics/topic_names.h"
 #include "server/metadata/topics/topics_commands.h"
 
 namespace kvorum {

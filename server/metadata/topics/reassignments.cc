@@ -21,6 +21,7 @@
 #include "server/metadata/topics/named_partition.h"
 #include "server/metadata/topics/partition_change.h"
 #include "server/metadata/topics/partition_info.h"
+#include "server/metadata/topics/topic_names.h"
 #include "server/metadata/topics/topic_settings.h"
 #include "server/metadata/topics/topic_validation.h"
 #include "server/metadata/topics/topics_commands.h"

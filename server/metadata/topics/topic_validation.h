@@ -15,20 +15,8 @@
 
 namespace kvorum {
 
-// INVALID_TOPIC_EXCEPTION unless `name` is 1 to 249 of [A-Za-z0-9._-] and neither "." nor "..".
-absl::Status ValidateTopicName(std::string_view name);
-
-// `name` in quotes if it is valid, else its size: for messages, where nothing unchecked belongs.
-std::string ShownTopicName(std::string_view name);
-
 // Explains why a request cannot put a new replica on this broker.
 std::string CordonedBrokerMessage(BrokerId id);
-
-// What is said of the id of no topic, and of one that the caller may not know.
-absl::Status UnknownTopicId(const Uuid& id);
-
-// The topic. UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, or INVALID_REQUEST if `ref` names none.
-absl::StatusOr<const Topic*> ResolveTopic(const TopicsImage& topics, const v1::TopicRef& ref);
 
 // How manual assignments must look.
 struct AssignmentRules {

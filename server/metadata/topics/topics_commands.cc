@@ -14,7 +14,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/access/authorization.h"
+#include "server/metadata/access/access_policy.h"
 #include "server/metadata/brokers/served_topics.h"
 #include "server/metadata/claims/hand_over.h"
 #include "server/metadata/configs/config_keys.h"
@@ -29,6 +29,7 @@
 #include "server/metadata/topics/placement_explanation.h"
 #include "server/metadata/topics/replica_placement.h"
 #include "server/metadata/topics/topic_limits.h"
+#include "server/metadata/topics/topic_names.h"
 #include "server/metadata/topics/topic_validation.h"
 
 namespace kvorum {

@@ -12,7 +12,6 @@ namespace kvorum {
 
 inline constexpr int kMaxTopicsPerRequest = 1'000;
 inline constexpr int64_t kMaxPartitionsPerRequest = 10'000;
-inline constexpr size_t kMaxTopicNameBytes = 249;  // leaves room in file names, as Kafka's does
 inline constexpr int32_t kDefaultReplicationFactor = 3;
 
 // Batches: faults of the request are statuses (INVALID_REQUEST, POLICY_VIOLATION); faults of an

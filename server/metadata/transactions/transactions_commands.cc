@@ -7,38 +7,32 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <variant>
 #include <vector>
 
-#include "kvorum/v1/schema_lists.h"
 #include "server/base/check.h"
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/commands.h"
+#include "server/metadata/acls/acls_commands.h"
+#include "server/metadata/brokers/brokers_commands.h"
+#include "server/metadata/configs/configs_commands.h"
+#include "server/metadata/credentials/credentials_commands.h"
+#include "server/metadata/entries/entries_commands.h"
+#include "server/metadata/entries/entry_expiry.h"
 #include "server/metadata/entries/entry_limits.h"
+#include "server/metadata/entries/entry_ranges.h"
+#include "server/metadata/entries/entry_update.h"
+#include "server/metadata/features/features_commands.h"
 #include "server/metadata/metadata_delta.h"
 #include "server/metadata/metadata_level.h"
+#include "server/metadata/quotas/quotas_commands.h"
 #include "server/metadata/record_codec.h"
+#include "server/metadata/topics/topics_commands.h"
 #include "server/metadata/transactions/operations.h"
 #include "server/metadata/transactions/preconditions.h"
 
 namespace kvorum {
 namespace {
-
-// What brokers and sessions say of themselves, and a transaction itself.
-using NoOperation =
-    std::variant<v1::BlockPrincipalRequest, v1::UnblockPrincipalRequest, v1::RegisterBrokerRequest,
-                 v1::AlterPartitionRequest, v1::AllocateProducerIdsRequest, v1::OpenSessionRequest,
-                 v1::CloseSessionRequest, v1::EnableKafkaRequest, v1::ResumeKafkaRequest,
-                 v1::HandBackRequest, v1::SetPolicyRequest, v1::DeletePolicyRequest,
-                 v1::AlterBalanceRequest, v1::AssignReplicasToDirsRequest, v1::CommitRequest,
-                 v1::ClaimPartitionsRequest, v1::AlterEntryLimitsRequest, v1::CreateTenantRequest,
-                 v1::AlterTenantRequest, v1::DeleteTenantRequest, v1::ImportTenantRequest>;
-static_assert(std::variant_size_v<CommandRequest> ==
-                  std::variant_size_v<std::variant<KVORUM_OPERATIONS>> +
-                      std::variant_size_v<NoOperation>,
-              "a command is an Operation in protos/kvorum/v1/metadata.proto, or a NoOperation");
 
 bool WalksMuch(const v1::Operation& operation) {
   return operation.has_delete_acls() || operation.has_elect_leaders() ||
