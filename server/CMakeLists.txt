@@ -1,5 +1,5 @@
 # In dependency order: a folder includes only folders before it.
-foreach(folder base config raft metadata leader shards controller publish backup identity security etcd/api etcd/front)
+foreach(folder base config raft metadata commands leader shards controller publish backup identity security etcd/api etcd/front)
   add_subdirectory(${folder})
 endforeach()
 kvorum_precompile(kvorum_node_precompiled HEADERS server/runtime/node_runner.h DEPS kvorum_client_headers kvorum_base)

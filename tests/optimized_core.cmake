@@ -23,5 +23,5 @@ if(TARGET kvorum_optimized_precompiled)
   kvorum_optimize(kvorum_optimized_precompiled)
 endif()
 kvorum_optimize(kvorum_protos kvorum_base kvorum_storage_types kvorum_storage_memory kvorum_raft kvorum_metadata
-                kvorum_balance kvorum_leader kvorum_shards kvorum_controller kvorum_publish kvorum_node
+                kvorum_commands kvorum_balance kvorum_leader kvorum_shards kvorum_controller kvorum_publish kvorum_node
                 kvorum_kafka_view kvorum_kafka_front kvorum_etcd_front)

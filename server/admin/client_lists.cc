@@ -7,8 +7,8 @@
 #include "server/admin/list_page.h"
 #include "server/admin/url_query.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/entries/entries_commands.h"
-#include "server/metadata/entries/entry_limits.h"
+#include "server/commands/entries/entries_commands.h"
+#include "server/commands/entries/entry_limits.h"
 #include "server/runtime/await.h"
 
 namespace kvorum {

@@ -14,7 +14,7 @@
 #include "server/admin/placement_json.h"
 #include "server/admin/url_query.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/claims/placement_view.h"
+#include "server/commands/claims/placement_view.h"
 #include "server/observability/shown_broker_state.h"
 
 namespace kvorum {

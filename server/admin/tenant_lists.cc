@@ -7,7 +7,7 @@
 #include "server/admin/list_page.h"
 #include "server/admin/url_query.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/entries/entry_limits.h"
+#include "server/commands/entries/entry_limits.h"
 #include "server/metadata/tenants/tenant.h"
 
 namespace kvorum {

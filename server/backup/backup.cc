@@ -6,7 +6,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/kafka/kafka_features.h"
+#include "server/metadata/kafka_features.h"
 #include "server/metadata/metadata_level.h"
 #include "server/metadata/record_codec.h"
 #include "server/metadata/restored_image.h"

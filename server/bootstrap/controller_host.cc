@@ -6,9 +6,9 @@
 #include "server/base/status_macros.h"
 #include "server/bootstrap/initialize_request.h"
 #include "server/bootstrap/restore.h"
+#include "server/commands/tenants/tenant_credentials.h"
 #include "server/config/listeners.h"
 #include "server/config/safe_defaults.h"
-#include "server/metadata/tenants/tenant_credentials.h"
 #include "server/security/access_policy.h"
 
 namespace kvorum {

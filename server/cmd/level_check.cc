@@ -12,7 +12,7 @@
 #include "server/base/refusal_causes.h"
 #include "server/base/status_macros.h"
 #include "server/cmd/verify.h"
-#include "server/metadata/features/level_raise.h"
+#include "server/commands/features/level_raise.h"
 #include "server/rpc/cluster/cluster_probe.h"
 #include "storage/datadir/small_file.h"
 

@@ -7,14 +7,14 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/commands/brokers/broker_fencing.h"
+#include "server/commands/commands.h"
+#include "server/commands/features/features_commands.h"
+#include "server/commands/features/level_raise.h"
+#include "server/commands/voters/kraft_voters.h"
 #include "server/controller/balance_driver.h"
 #include "server/controller/tenants/tenant_duty.h"
-#include "server/metadata/brokers/broker_fencing.h"
-#include "server/metadata/commands.h"
-#include "server/metadata/features/features_commands.h"
-#include "server/metadata/features/level_raise.h"
 #include "server/metadata/image_writer.h"
-#include "server/metadata/kafka/kraft_voters.h"
 #include "server/metadata/metadata_level.h"
 
 namespace kvorum::controller {

@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "server/base/random.h"
 #include "server/base/time.h"
+#include "server/commands/common/command.h"
 #include "server/controller/applied_wait.h"
 #include "server/controller/audit_trail.h"
 #include "server/controller/broker_supervisor.h"
@@ -26,7 +27,6 @@
 #include "server/leader/leader_duty.h"
 #include "server/leader/log_appender.h"
 #include "server/leader/plan.h"
-#include "server/metadata/command.h"
 #include "server/metadata/metadata_image.h"
 #include "server/shards/shard_manager.h"
 

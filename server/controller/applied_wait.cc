@@ -8,7 +8,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/request_checks.h"
+#include "server/metadata/common/request_checks.h"
 
 namespace kvorum::controller {
 namespace {

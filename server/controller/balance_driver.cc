@@ -4,9 +4,9 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/balance/balance_commands.h"
-#include "server/metadata/balance/stop_check.h"
-#include "server/metadata/brokers/broker_fencing.h"
+#include "server/commands/balance/balance_commands.h"
+#include "server/commands/brokers/broker_fencing.h"
+#include "server/commands/brokers/stop_check.h"
 
 namespace kvorum::controller {
 namespace {

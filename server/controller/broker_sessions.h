@@ -11,9 +11,9 @@
 
 #include "server/base/ids.h"
 #include "server/base/time.h"
+#include "server/commands/common/command.h"
 #include "server/controller/broker_refusals.h"
 #include "server/controller/listener_pulse.h"
-#include "server/metadata/command.h"
 
 namespace kvorum::controller {
 

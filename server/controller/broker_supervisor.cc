@@ -11,14 +11,14 @@
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
+#include "server/commands/brokers/broker_fencing.h"
+#include "server/commands/brokers/ephemeral_nodes.h"
+#include "server/commands/features/features_commands.h"
+#include "server/commands/partitions/partition_moves.h"
 #include "server/controller/stalled_brokers.h"
-#include "server/metadata/brokers/broker_fencing.h"
-#include "server/metadata/claims/ephemeral_nodes.h"
-#include "server/metadata/features/features_commands.h"
+#include "server/metadata/common/request_checks.h"
 #include "server/metadata/record_codec.h"
-#include "server/metadata/request_checks.h"
 #include "server/metadata/restored_image.h"
-#include "server/metadata/topics/partition_moves.h"
 
 namespace kvorum::controller {
 namespace {

@@ -12,11 +12,11 @@
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/request_checks.h"
+#include "server/commands/common/live_session.h"
+#include "server/commands/sessions/locks.h"
+#include "server/commands/sessions/sessions_commands.h"
+#include "server/metadata/common/request_checks.h"
 #include "server/metadata/restored_image.h"
-#include "server/metadata/sessions/live_session.h"
-#include "server/metadata/sessions/locks.h"
-#include "server/metadata/sessions/sessions_commands.h"
 
 namespace kvorum::controller {
 namespace {

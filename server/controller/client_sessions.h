@@ -13,13 +13,13 @@
 #include "server/base/budget.h"
 #include "server/base/time.h"
 #include "server/base/uuid.h"
+#include "server/commands/common/command.h"
 #include "server/controller/controller_config.h"
 #include "server/controller/deferred_replies.h"
 #include "server/controller/request_context.h"
 #include "server/leader/deadlines.h"
 #include "server/leader/leader_duty.h"
 #include "server/leader/plan.h"
-#include "server/metadata/command.h"
 
 namespace kvorum::controller {
 

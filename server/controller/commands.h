@@ -4,7 +4,7 @@
 #include <variant>
 
 #include "kvorum/v1/broker.pb.h"
-#include "server/metadata/commands.h"
+#include "server/commands/commands.h"
 
 namespace kvorum::controller {
 

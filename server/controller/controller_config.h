@@ -5,10 +5,10 @@
 
 #include "server/base/budget.h"
 #include "server/base/time.h"
+#include "server/commands/access/authorization.h"
+#include "server/commands/common/command.h"
+#include "server/commands/requests/request_expiry.h"
 #include "server/controller/broker_network.h"
-#include "server/metadata/access/authorization.h"
-#include "server/metadata/command.h"
-#include "server/metadata/requests/request_expiry.h"
 
 namespace kvorum::controller {
 

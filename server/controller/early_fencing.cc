@@ -6,7 +6,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
-#include "server/metadata/topics/topic_settings.h"
+#include "server/commands/partitions/topic_settings.h"
 
 namespace kvorum::controller {
 

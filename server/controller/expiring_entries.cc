@@ -5,7 +5,7 @@
 #include <cstddef>
 
 #include "server/base/mutants.h"
-#include "server/metadata/entries/entry_expiry.h"
+#include "server/commands/entries/entry_expiry.h"
 
 namespace kvorum::controller {
 namespace {

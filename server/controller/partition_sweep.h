@@ -6,7 +6,7 @@
 
 #include "kvorum/v1/record.pb.h"
 #include "server/base/time.h"
-#include "server/metadata/topics/partition_moves.h"
+#include "server/commands/partitions/partition_moves.h"
 
 namespace kvorum::controller {
 

@@ -11,11 +11,11 @@
 #include "kvorum/v1/common.pb.h"
 #include "kvorum/v1/record.pb.h"
 #include "server/base/time.h"
+#include "server/commands/requests/completed_requests.h"
+#include "server/commands/requests/request_expiry.h"
 #include "server/controller/request_ages.h"
 #include "server/controller/request_context.h"
 #include "server/leader/plan.h"
-#include "server/metadata/requests/completed_requests.h"
-#include "server/metadata/requests/request_expiry.h"
 
 namespace kvorum::controller {
 

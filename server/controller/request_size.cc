@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "server/base/errors.h"
-#include "server/metadata/item_status.h"
+#include "server/commands/common/item_status.h"
 
 namespace kvorum::controller {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "server/metadata/access/allowed_items.h"
-#include "server/metadata/item_status.h"
+#include "server/commands/access/allowed_items.h"
+#include "server/commands/common/item_status.h"
 
 namespace kvorum::controller {
 

@@ -8,15 +8,15 @@
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
+#include "server/commands/access/allowed_items.h"
+#include "server/commands/commands.h"
+#include "server/commands/kafka/batch_limit.h"
+#include "server/commands/tenants/tenant_credentials.h"
 #include "server/controller/active_controller.h"
 #include "server/controller/stored_reply.h"
 #include "server/controller/write_reason.h"
-#include "server/metadata/access/allowed_items.h"
-#include "server/metadata/commands.h"
-#include "server/metadata/kafka/batch_limit.h"
+#include "server/metadata/common/request_checks.h"
 #include "server/metadata/metadata_level.h"
-#include "server/metadata/request_checks.h"
-#include "server/metadata/tenants/tenant_credentials.h"
 
 namespace kvorum::controller {
 namespace {

@@ -4,8 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "server/commands/commands.h"
 #include "server/metadata/acls/caller.h"
-#include "server/metadata/commands.h"
 
 namespace kvorum::controller {
 

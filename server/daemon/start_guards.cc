@@ -4,9 +4,9 @@
 #include <string_view>
 #include <vector>
 
+#include "server/commands/tenants/tenant_credentials.h"
 #include "server/config/safe_defaults.h"
 #include "server/metadata/record_codec.h"
-#include "server/metadata/tenants/tenant_credentials.h"
 #include "server/offline/offline_replica.h"
 
 namespace kvorum {

@@ -2,7 +2,7 @@ file(GLOB format_sources CONFIGURE_DEPENDS wire/*.cc view/*.cc)
 kvorum_library(kvorum_kafka_view SOURCES ${format_sources} DEPS kvorum_metadata)
 file(GLOB file_sources CONFIGURE_DEPENDS kraft_files/*.cc properties/*.cc)
 kvorum_library(kvorum_kraft_files SOURCES ${file_sources} DEPS kvorum_kafka_view kvorum_backup kvorum_config
-                                                                        kvorum_certificates kvorum_scram)
+                                                                        kvorum_commands kvorum_certificates kvorum_scram)
 file(GLOB front_sources CONFIGURE_DEPENDS front/*.cc)
 kvorum_library(kvorum_kafka_front SOURCES ${front_sources} DEPS kvorum_controller kvorum_kafka_view kvorum_scram absl::btree)
 

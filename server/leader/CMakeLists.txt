@@ -1,1 +1,1 @@
-kvorum_library(kvorum_leader DEPS kvorum_metadata absl::btree)
+kvorum_library(kvorum_leader DEPS kvorum_commands absl::btree)

@@ -6,7 +6,7 @@
 
 #include "kvorum/v1/record.pb.h"
 #include "server/base/time.h"
-#include "server/metadata/commands.h"
+#include "server/commands/commands.h"
 
 namespace kvorum::controller {
 

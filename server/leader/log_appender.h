@@ -12,7 +12,7 @@
 #include "kvorum/v1/common.pb.h"
 #include "server/base/ids.h"
 #include "server/base/time.h"
-#include "server/metadata/kafka/history_guard.h"
+#include "server/commands/kafka/history_guard.h"
 #include "server/metadata/metadata_level.h"
 
 namespace kvorum::controller {

@@ -4,7 +4,7 @@
 
 #include "server/base/check.h"
 #include "server/base/mutants.h"
-#include "server/metadata/kafka/batch_limit.h"
+#include "server/commands/kafka/batch_limit.h"
 #include "server/metadata/metadata_delta.h"
 #include "server/metadata/record_codec.h"
 

@@ -13,11 +13,11 @@
 #include "kvorum/v1/record.pb.h"
 #include "server/base/ids.h"
 #include "server/base/time.h"
+#include "server/commands/partitions/partition_moves.h"
+#include "server/commands/requests/request_index.h"
 #include "server/leader/log_appender.h"
 #include "server/leader/recent_changes.h"
 #include "server/metadata/metadata_image.h"
-#include "server/metadata/requests/request_index.h"
-#include "server/metadata/topics/partition_moves.h"
 
 namespace kvorum::controller {
 

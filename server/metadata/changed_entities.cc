@@ -4,7 +4,7 @@
 
 #include "server/base/overloaded.h"
 #include "server/base/uuid.h"
-#include "server/metadata/record_visit.h"
+#include "server/metadata/common/record_visit.h"
 
 namespace kvorum {
 

@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "server/metadata/common/record_visit.h"
 #include "server/metadata/record_codec.h"
-#include "server/metadata/record_visit.h"
 
 namespace kvorum {
 

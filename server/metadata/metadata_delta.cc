@@ -6,8 +6,8 @@
 
 #include "server/base/check.h"
 #include "server/base/overloaded.h"
+#include "server/metadata/common/record_visit.h"
 #include "server/metadata/configs/config_keys.h"
-#include "server/metadata/record_visit.h"
 
 namespace kvorum {
 namespace {

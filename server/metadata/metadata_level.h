@@ -8,8 +8,8 @@
 #include "kvorum/v1/record.pb.h"
 #include "server/base/ids.h"
 #include "server/base/kafka_profile.h"
+#include "server/metadata/common/record_visit.h"
 #include "server/metadata/metadata_image.h"
-#include "server/metadata/record_visit.h"
 
 namespace kvorum {
 

@@ -13,8 +13,8 @@
 #include "server/base/check.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/common/record_visit.h"
 #include "server/metadata/record_parser.h"
-#include "server/metadata/record_visit.h"
 
 namespace kvorum {
 namespace {

@@ -9,10 +9,10 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/common/record_visit.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/metadata_delta.h"
-#include "server/metadata/record_visit.h"
 
 namespace kvorum {
 namespace {

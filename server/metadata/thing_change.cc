@@ -9,9 +9,9 @@
 
 #include "server/base/overloaded.h"
 #include "server/metadata/acls/caller.h"
-#include "server/metadata/make_change.h"
+#include "server/metadata/common/make_change.h"
+#include "server/metadata/common/record_visit.h"
 #include "server/metadata/metadata_image.h"
-#include "server/metadata/record_visit.h"
 
 namespace kvorum {
 namespace {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "server/base/errors.h"
-#include "server/metadata/tenants/tenant_credentials.h"
+#include "server/commands/tenants/tenant_credentials.h"
 #include "server/node/client_requests.h"
 
 namespace kvorum {

@@ -7,10 +7,10 @@
 #include "server/base/check.h"
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
+#include "server/commands/tenants/tenant_outcome.h"
+#include "server/metadata/common/record_visit.h"
 #include "server/metadata/metadata_delta.h"
 #include "server/metadata/record_parser.h"
-#include "server/metadata/record_visit.h"
-#include "server/metadata/tenants/tenant_outcome.h"
 #include "server/node/ports.h"
 
 namespace kvorum {

@@ -11,8 +11,8 @@
 #include "absl/status/statusor.h"
 #include "kvorum/v1/maintenance.pb.h"
 #include "server/base/ids.h"
+#include "server/commands/common/paging.h"
 #include "server/metadata/metadata_image.h"
-#include "server/metadata/paging.h"
 #include "storage/types/record_batch.h"
 
 namespace kvorum {

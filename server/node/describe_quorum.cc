@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "server/metadata/brokers/broker_fencing.h"
-#include "server/metadata/brokers/served_topics.h"
-#include "server/metadata/features/features_commands.h"
+#include "server/commands/brokers/broker_fencing.h"
+#include "server/commands/features/features_commands.h"
+#include "server/commands/placement/served_topics.h"
 #include "server/metadata/restored_image.h"
 #include "server/node/describe_store.h"
 

@@ -3,7 +3,7 @@
 #include "kvorum/v1/quorum.pb.h"
 #include "server/base/ids.h"
 #include "server/base/time.h"
-#include "server/metadata/command.h"
+#include "server/commands/common/command.h"
 #include "server/node/known_peers.h"
 #include "server/raft/raft_core.h"
 

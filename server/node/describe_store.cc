@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/metadata/entries/entry_limits.h"
+#include "server/commands/entries/entry_limits.h"
 #include "server/metadata/limits.h"
 
 namespace kvorum {

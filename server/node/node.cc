@@ -8,8 +8,8 @@
 #include "server/base/check.h"
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
+#include "server/commands/tenants/tenant_credentials.h"
 #include "server/controller/balance_driver.h"
-#include "server/metadata/tenants/tenant_credentials.h"
 #include "server/node/control_codec.h"
 
 namespace kvorum {

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "server/base/one_way_flag.h"
-#include "server/metadata/access/authorization.h"
+#include "server/commands/access/authorization.h"
 #include "server/metadata/acls/caller.h"
 #include "server/metadata/metadata_image.h"
 

@@ -9,7 +9,7 @@
 
 #include "absl/strings/match.h"
 #include "server/base/errors.h"
-#include "server/metadata/kafka/voter_lists.h"
+#include "server/commands/voters/voter_lists.h"
 #include "server/node/describe_quorum.h"
 
 namespace kvorum {

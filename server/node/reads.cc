@@ -13,9 +13,9 @@
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/commands.h"
-#include "server/metadata/paging.h"
-#include "server/metadata/request_checks.h"
+#include "server/commands/commands.h"
+#include "server/commands/common/paging.h"
+#include "server/metadata/common/request_checks.h"
 
 namespace kvorum {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
-#include "server/metadata/item_status.h"
+#include "server/commands/common/item_status.h"
 
 namespace kvorum {
 

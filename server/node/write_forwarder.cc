@@ -5,8 +5,8 @@
 
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
+#include "server/commands/tenants/tenant_ports.h"
 #include "server/controller/tenants/tenant_duty.h"
-#include "server/metadata/tenants/tenant_ports.h"
 
 namespace kvorum {
 namespace {

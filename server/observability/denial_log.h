@@ -8,7 +8,7 @@
 
 #include "server/base/mutex.h"
 #include "server/base/time.h"
-#include "server/metadata/access/authorization.h"
+#include "server/commands/access/authorization.h"
 #include "server/observability/metrics.h"
 
 namespace kvorum {

@@ -14,7 +14,7 @@
 
 #include "client/common/health/health.h"
 #include "server/controller/balance_driver.h"
-#include "server/metadata/kafka/kafka_features.h"
+#include "server/metadata/kafka_features.h"
 #include "server/node/describe_quorum.h"
 #include "server/observability/budget_metrics.h"
 #include "server/observability/shown_broker_state.h"

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "kvorum/v1/overview.pb.h"
-#include "server/metadata/brokers/served_topics.h"
+#include "server/commands/placement/served_topics.h"
 
 namespace kvorum {
 

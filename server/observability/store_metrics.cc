@@ -1,6 +1,6 @@
 #include "server/observability/store_metrics.h"
 
-#include "server/metadata/entries/entry_limits.h"
+#include "server/commands/entries/entry_limits.h"
 #include "server/metadata/tenants/tenant.h"
 
 namespace kvorum {

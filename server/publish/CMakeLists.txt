@@ -1,1 +1,1 @@
-kvorum_library(kvorum_publish DEPS kvorum_metadata)
+kvorum_library(kvorum_publish DEPS kvorum_commands)

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "server/metadata/entries/entries_commands.h"
+#include "server/commands/entries/entries_commands.h"
 
 namespace kvorum::publish {
 namespace {

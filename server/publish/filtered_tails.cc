@@ -7,8 +7,8 @@
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
+#include "server/metadata/common/record_visit.h"
 #include "server/metadata/metadata_delta.h"
-#include "server/metadata/record_visit.h"
 
 namespace kvorum::publish {
 namespace {

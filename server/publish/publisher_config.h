@@ -8,7 +8,7 @@
 #include "server/base/budget.h"
 #include "server/base/ids.h"
 #include "server/base/time.h"
-#include "server/metadata/access/authorization.h"
+#include "server/commands/access/authorization.h"
 
 namespace kvorum::publish {
 

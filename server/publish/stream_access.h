@@ -9,7 +9,7 @@
 #include "absl/status/statusor.h"
 #include "kvorum/v1/stream.pb.h"
 #include "server/base/ids.h"
-#include "server/metadata/access/authorization.h"
+#include "server/commands/access/authorization.h"
 #include "server/metadata/acls/caller.h"
 #include "server/publish/acl_changes.h"
 #include "server/publish/committed_update.h"

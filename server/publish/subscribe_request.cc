@@ -10,7 +10,7 @@
 #include "server/base/status_macros.h"
 #include "server/metadata/acls/authorizer.h"
 #include "server/metadata/acls/budget_owner.h"
-#include "server/metadata/request_checks.h"
+#include "server/metadata/common/request_checks.h"
 
 namespace kvorum::publish {
 namespace {

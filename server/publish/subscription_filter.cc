@@ -16,9 +16,9 @@
 #include "server/base/mutants.h"
 #include "server/base/overloaded.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/claims/ephemeral_nodes.h"
-#include "server/metadata/entries/entries_commands.h"
-#include "server/metadata/record_visit.h"
+#include "server/commands/brokers/ephemeral_nodes.h"
+#include "server/commands/entries/entries_commands.h"
+#include "server/metadata/common/record_visit.h"
 #include "server/metadata/topics/topic_names.h"
 
 namespace kvorum::publish {

@@ -9,7 +9,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
-#include "server/metadata/record_visit.h"
+#include "server/metadata/common/record_visit.h"
 
 namespace kvorum::publish {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "absl/status/statusor.h"
 #include "kvorum/v1/stream.pb.h"
-#include "server/metadata/access/authorization.h"
+#include "server/commands/access/authorization.h"
 #include "server/publish/subscription_filter.h"
 
 namespace kvorum::publish {

@@ -82,7 +82,7 @@ inline constexpr std::tuple kCallKinds = {
 template <typename Request, size_t kIndex = 0>
 constexpr auto KindOf() {
   static_assert(kIndex < std::tuple_size_v<decltype(kCallKinds)>,
-                "nothing answers this request: name it in server/metadata/commands.h");
+                "nothing answers this request: name it in server/commands/commands.h");
   using Taken = typename std::tuple_element_t<kIndex, decltype(kCallKinds)>::Request;
   if constexpr (std::is_same_v<Request, Taken> ||
                 std::is_constructible_v<Taken, std::in_place_type_t<Request>>) {

@@ -1,2 +1,2 @@
-kvorum_library(kvorum_security DEPS kvorum_config kvorum_metadata kvorum_certificates kvorum_scram
+kvorum_library(kvorum_security DEPS kvorum_config kvorum_commands kvorum_certificates kvorum_scram
                                     OpenSSL::SSL)

@@ -1,7 +1,7 @@
 #pragma once
 
+#include "server/commands/access/authorization.h"
 #include "server/config/security_settings.h"
-#include "server/metadata/access/authorization.h"
 #include "server/security/super_user_check.h"
 
 namespace kvorum {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "server/base/mutants.h"
-#include "server/metadata/claims/hand_over.h"
+#include "server/commands/claims/hand_over.h"
 #include "server/shards/levelling.h"
 #include "server/shards/owner_plan.h"
 #include "server/shards/standby_planner.h"

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/metadata/topics/partition_change.h"
+#include "server/commands/partitions/partition_change.h"
 #include "server/shards/move_budget.h"
 #include "server/shards/node_reports.h"
 #include "server/shards/owner_move.h"

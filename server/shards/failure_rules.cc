@@ -7,7 +7,7 @@
 #include <limits>
 #include <utility>
 
-#include "server/metadata/claims/leases.h"
+#include "server/commands/brokers/leases.h"
 
 namespace kvorum::shards {
 namespace {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/metadata/claims/leases.h"
-#include "server/metadata/claims/topic_settings.h"
+#include "server/commands/brokers/leases.h"
+#include "server/commands/claims/topic_settings.h"
 
 namespace kvorum::shards {
 

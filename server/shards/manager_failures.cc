@@ -4,12 +4,12 @@
 #include <utility>
 
 #include "server/base/errors.h"
-#include "server/metadata/claims/hand_over.h"
-#include "server/metadata/claims/leases.h"
-#include "server/metadata/claims/parking.h"
-#include "server/metadata/claims/partition_sets.h"
+#include "server/commands/brokers/leases.h"
+#include "server/commands/claims/hand_over.h"
+#include "server/commands/claims/parking.h"
+#include "server/commands/claims/partition_sets.h"
+#include "server/metadata/common/record_visit.h"
 #include "server/metadata/configs/config_keys.h"
-#include "server/metadata/record_visit.h"
 #include "server/shards/failure_rules.h"
 #include "server/shards/parking_records.h"
 #include "server/shards/readiness.h"

@@ -1,9 +1,9 @@
 // The part of ShardManager that exchanges the lists of standbys with the nodes.
 
-#include "server/metadata/claims/hand_over.h"
-#include "server/metadata/claims/leases.h"
-#include "server/metadata/claims/partition_sets.h"
-#include "server/metadata/claims/topic_settings.h"
+#include "server/commands/brokers/leases.h"
+#include "server/commands/claims/hand_over.h"
+#include "server/commands/claims/partition_sets.h"
+#include "server/commands/claims/topic_settings.h"
 #include "server/shards/service_monitor.h"
 #include "server/shards/shard_manager.h"
 

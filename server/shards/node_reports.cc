@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "server/metadata/claims/leases.h"
-#include "server/metadata/claims/partition_sets.h"
+#include "server/commands/brokers/leases.h"
+#include "server/commands/claims/partition_sets.h"
 
 namespace kvorum::shards {
 namespace {

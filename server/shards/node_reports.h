@@ -12,7 +12,7 @@
 #include "kvorum/v1/topic.pb.h"
 #include "server/base/persistent_map.h"
 #include "server/base/time.h"
-#include "server/metadata/claims/placement_view.h"
+#include "server/commands/claims/placement_view.h"
 #include "server/metadata/metadata_image.h"
 #include "server/shards/standbys.h"
 

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/metadata/claims/hand_over.h"
-#include "server/metadata/claims/leases.h"
-#include "server/metadata/claims/parking.h"
-#include "server/metadata/record_visit.h"
+#include "server/commands/brokers/leases.h"
+#include "server/commands/claims/hand_over.h"
+#include "server/commands/claims/parking.h"
+#include "server/metadata/common/record_visit.h"
 
 namespace kvorum::shards {
 

@@ -7,9 +7,9 @@
 #include <string_view>
 #include <utility>
 
-#include "server/metadata/claims/parking.h"
+#include "server/commands/claims/parking.h"
+#include "server/metadata/common/record_visit.h"
 #include "server/metadata/configs/config_keys.h"
-#include "server/metadata/record_visit.h"
 
 namespace kvorum::shards {
 namespace {

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <iterator>
 
-#include "server/metadata/claims/hand_over.h"
-#include "server/metadata/claims/leases.h"
-#include "server/metadata/claims/parking.h"
+#include "server/commands/brokers/leases.h"
+#include "server/commands/claims/hand_over.h"
+#include "server/commands/claims/parking.h"
 
 namespace kvorum::shards {
 namespace {

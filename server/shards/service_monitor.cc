@@ -10,10 +10,10 @@
 #include <tuple>
 
 #include "client/common/text/address_text.h"
-#include "server/metadata/claims/hand_over.h"
-#include "server/metadata/claims/leases.h"
-#include "server/metadata/claims/parking.h"
-#include "server/metadata/request_checks.h"
+#include "server/commands/brokers/leases.h"
+#include "server/commands/claims/hand_over.h"
+#include "server/commands/claims/parking.h"
+#include "server/metadata/common/request_checks.h"
 
 namespace kvorum::shards {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "kvorum/v1/quorum.pb.h"
-#include "server/metadata/claims/topic_settings.h"
+#include "server/commands/claims/topic_settings.h"
 #include "server/shards/assignment.h"
 #include "server/shards/failure_rules.h"
 #include "server/shards/node_reports.h"

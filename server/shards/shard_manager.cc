@@ -4,12 +4,12 @@
 #include <utility>
 
 #include "server/base/mutants.h"
-#include "server/metadata/brokers/broker_fencing.h"
-#include "server/metadata/claims/claims_commands.h"
-#include "server/metadata/claims/hand_over.h"
-#include "server/metadata/claims/leases.h"
-#include "server/metadata/claims/parking.h"
-#include "server/metadata/claims/topic_settings.h"
+#include "server/commands/brokers/broker_fencing.h"
+#include "server/commands/brokers/leases.h"
+#include "server/commands/claims/claims_commands.h"
+#include "server/commands/claims/hand_over.h"
+#include "server/commands/claims/parking.h"
+#include "server/commands/claims/topic_settings.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/restored_image.h"
 #include "server/shards/failure_rules.h"

@@ -6,7 +6,7 @@
 #include <tuple>
 #include <utility>
 
-#include "server/metadata/claims/hand_over.h"
+#include "server/commands/claims/hand_over.h"
 
 namespace kvorum::shards {
 

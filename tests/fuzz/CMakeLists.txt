@@ -10,8 +10,8 @@ set(PARSED_BY
     server/kafka/kraft_files/kraft_records.cc server/kafka/kraft_files/kraft_state.cc server/kafka/properties/jaas.cc
     server/metadata/configs/broker_config_keys.cc server/metadata/configs/config_keys.cc
     server/metadata/configs/group_config_keys.cc server/metadata/configs/java_syntax.cc
-    server/metadata/configs/topic_config_keys.cc server/metadata/paging.cc
-    server/metadata/record_codec.cc server/metadata/request_checks.cc server/node/control_codec.cc
+    server/metadata/configs/topic_config_keys.cc server/commands/common/paging.cc
+    server/metadata/record_codec.cc server/metadata/common/request_checks.cc server/node/control_codec.cc
     server/raft/voter_set.cc server/security/certificate_owner.cc
     server/rpc/peer/raft_codec.cc server/runtime/clock.cc storage/rocksdb/status_convert.cc
     storage/rocksdb/wal_check.cc)

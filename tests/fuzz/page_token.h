@@ -1,6 +1,6 @@
 #pragma once
 
-#include "server/metadata/paging.h"
+#include "server/commands/common/paging.h"
 #include "tests/fuzz/soundness.h"
 
 namespace kvorum::fuzz {

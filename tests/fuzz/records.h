@@ -3,8 +3,8 @@
 #include <string>
 #include <string_view>
 
+#include "server/metadata/common/record_visit.h"
 #include "server/metadata/record_codec.h"
-#include "server/metadata/record_visit.h"
 
 namespace kvorum::fuzz {
 

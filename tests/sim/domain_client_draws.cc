@@ -5,7 +5,7 @@
 #include <string>
 #include <variant>
 
-#include "server/metadata/kafka/kafka_features.h"
+#include "server/metadata/kafka_features.h"
 #include "server/metadata/metadata_level.h"
 #include "tests/sim/domain_client.h"
 #include "tests/sim/sim_broker.h"

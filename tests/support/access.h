@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "kvorum/v1/acl.pb.h"
-#include "server/metadata/access/authorization.h"
+#include "server/commands/access/authorization.h"
 
 // Test helpers for callers, their permissions and authorization failures.
 namespace kvorum {

@@ -35,6 +35,9 @@ FILE = "client/common/file"
 ETCD_SNAPSHOT = "client/common/etcd_snapshot"
 ADDRESS_TEXT = f"{TEXT}/address_text.h"
 WIRE_FORMAT = f"{TEXT}/wire_format.h"
+# The two halves of the state machine. Each of their subfolders shares the row of its parent, but counts by itself in
+# the search for cycles.
+STATE_MACHINE = ("server/metadata", "server/commands")
 
 # folder: (folders of ours it may include, patterns it must not contain)
 ARROWS = {
@@ -64,20 +67,21 @@ ARROWS = {
     "server/config": (["server/base", TEXT, f"{TLS}/stores.h"], NO_IO_LIBRARIES + NO_PROTOBUF),
     "server/raft": (["server/base", "storage/types"], PURE + NO_PROTOBUF),
     "server/metadata": (["server/base", "kvorum/v1", f"{TEXT}/utf8.h"], PURE),
-    "server/leader": (["server/base", "server/metadata", "kvorum/v1"], PURE),
-    "server/shards": (["server/base", "server/metadata", "server/leader", "kvorum/v1", ADDRESS_TEXT], PURE),
-    "server/controller/balance": (["server/base", "server/metadata", "kvorum/v1", BALANCE], PURE),
-    "server/controller": (["server/base", "server/metadata", "server/leader", "server/shards",
+    "server/commands": (["server/base", "server/metadata", "kvorum/v1", f"{TEXT}/utf8.h"], PURE),
+    "server/leader": (["server/base", *STATE_MACHINE, "kvorum/v1"], PURE),
+    "server/shards": (["server/base", *STATE_MACHINE, "server/leader", "kvorum/v1", ADDRESS_TEXT], PURE),
+    "server/controller/balance": (["server/base", *STATE_MACHINE, "kvorum/v1", BALANCE], PURE),
+    "server/controller": (["server/base", *STATE_MACHINE, "server/leader", "server/shards",
                            "server/controller/balance", "kvorum/v1", ADDRESS_TEXT], PURE),
-    "server/publish": (["server/base", "server/metadata", "kvorum/v1", TEXT], PURE),
+    "server/publish": (["server/base", *STATE_MACHINE, "kvorum/v1", TEXT], PURE),
     "server/backup": (["server/base", "server/metadata", "storage/types", "kvorum/v1"], PURE),
     "server/identity": (["server/base", "storage/types"], PURE + NO_PROTOBUF),
-    "server/security": (["server/base", "server/config", "server/metadata", "client/common/scram", TEXT, TLS,
+    "server/security": (["server/base", "server/config", *STATE_MACHINE, "client/common/scram", TEXT, TLS,
                          "kvorum/v1"], NO_IO_LIBRARIES),
     "server/etcd/api": (["etcd"], PURE),
-    "server/etcd/front": (["server/base", "server/etcd/api", "server/metadata", "server/publish", "etcd", "kvorum/v1",
+    "server/etcd/front": (["server/base", "server/etcd/api", *STATE_MACHINE, "server/publish", "etcd", "kvorum/v1",
                            "client/common/scram", ETCD_SNAPSHOT, WIRE_FORMAT], PURE + NO_ASIO),
-    "server/node": (["server/base", "server/raft", "server/controller", "server/publish", "server/metadata",
+    "server/node": (["server/base", "server/raft", "server/controller", "server/publish", *STATE_MACHINE,
                      "storage", "storage/types", "kvorum/v1", TEXT, "client/content_digest.h"], PURE),
     "server/runtime": (["server/base", "server/node", "server/raft", "server/controller", "server/publish",
                         "storage", "storage/types", "kvorum/v1"], NO_IO_LIBRARIES),
@@ -92,7 +96,7 @@ ARROWS = {
                              NO_IO_LIBRARIES + NO_ASIO),
     "server/offline": (["server/base", "server/config", "server/raft", "server/node", "storage", "storage/datadir",
                         "storage/rocksdb", "kvorum/v1", TEXT], NO_IO_LIBRARIES),
-    "server/observability": (["server/base", "server/runtime", "server/node", "server/raft", "server/metadata",
+    "server/observability": (["server/base", "server/runtime", "server/node", "server/raft", *STATE_MACHINE,
                               "server/net", "server/net/http", "server/controller/balance_driver.h",
                               "kvorum/v1", TEXT, HEALTH],
                              NO_GRPC + NO_ROCKSDB),
@@ -105,21 +109,21 @@ ARROWS = {
     "server/kafka/wire": (["server/base", f"{TEXT}/utf8.h"], PURE + NO_PROTOBUF + NO_ASIO),
     "server/kafka/view": (["server/base", "server/kafka/wire", "server/metadata", "server/publish", "kvorum/v1"],
                           PURE + NO_ASIO),
-    "server/kafka/kraft_files": (["server/base", "server/kafka/wire", "server/kafka/view", "server/metadata",
+    "server/kafka/kraft_files": (["server/base", "server/kafka/wire", "server/kafka/view", *STATE_MACHINE,
                                 "server/backup", "server/config", "server/kafka/properties", "kvorum/v1", TEXT,
                                 "client/common/scram"], PURE + NO_ASIO),
-    "server/kafka/properties": (["server/base", "server/config", "server/metadata", "kvorum/v1", TEXT, TLS],
+    "server/kafka/properties": (["server/base", "server/config", *STATE_MACHINE, "kvorum/v1", TEXT, TLS],
                                 NO_IO_LIBRARIES + NO_ASIO),
-    "server/kafka/front": (["server/base", "server/kafka/wire", "server/kafka/view", "server/metadata", "kvorum/v1",
+    "server/kafka/front": (["server/base", "server/kafka/wire", "server/kafka/view", *STATE_MACHINE, "kvorum/v1",
                             "server/controller", "server/publish", "client/common/scram", TEXT], PURE + NO_ASIO),
     "server/kafka/net": (["server/base", "server/kafka/wire", "server/kafka/front", "server/runtime", "server/net",
                           "server/security", "server/config/security_settings.h", "client/common/scram", TLS],
                          NO_IO_LIBRARIES),
     "server/kafka/client": (["server/base", "server/kafka/wire", "server/kafka/properties", "server/net",
-                             "server/config", "server/metadata", "server/controller", "server/runtime", "kvorum/v1",
+                             "server/config", *STATE_MACHINE, "server/controller", "server/runtime", "kvorum/v1",
                              "client/common/scram", "server/security", TLS], NO_IO_LIBRARIES + NO_ASIO),
     "server/admin": (["server/base", "server/config", "server/runtime", "server/node", "server/net", "server/rpc",
-                      "server/metadata", "server/observability", "storage/datadir", "kvorum/v1", TEXT, HEALTH,
+                      *STATE_MACHINE, "server/observability", "storage/datadir", "kvorum/v1", TEXT, HEALTH,
                       "server/controller/balance_driver.h", "server/shards/node_reports.h"],
                      NO_ROCKSDB + NO_SPDLOG),
     # It stands outside the controllers, as their client; only server/cmd may include it.
@@ -140,13 +144,6 @@ ENTRY_POINTS = ["server/main.cc", "server/aligned_alloc.cc", "server/kvorumctl.c
 CREDENTIALS = re.compile(r"\bgrpc::(experimental::)?(Insecure|Ssl|Tls)\w*Credentials\(")
 MAKERS_OF_CREDENTIALS = ["client/cpp/src/transport_security.cc", "server/rpc/transport/transport_security.cc"]
 
-# The folders of server/metadata that still include each other. This set may only shrink.
-MUTUAL_METADATA_PAIRS = {
-    "access acls", "access topics", "acls kafka", "balance brokers", "brokers claims", "brokers entries",
-    "brokers topics", "claims topics", "configs kafka", "configs policies", "configs topics", "entries sessions",
-    "features kafka", "kafka topics", "policies topics"}
-DOMAIN = re.compile(r"server/metadata/(\w+)/")
-
 INCLUDE = re.compile(r'^\s*#include\s+"([^"]+)"', re.MULTILINE)
 
 
@@ -158,6 +155,12 @@ def folder_of(path):
         if folder in ARROWS:
             return folder
     return None
+
+
+def unit_of(path: pathlib.PurePath) -> str | None:
+    """Returns the folder that stands for `path` in the search for cycles, or None."""
+    folder = folder_of(path)
+    return path.parent.as_posix() if folder in STATE_MACHINE else folder
 
 
 def is_allowed(include, folder, allowed):
@@ -185,18 +188,9 @@ def find_cycle(uses: dict[str, set[str]]) -> list[str]:
     return []
 
 
-def find_new_pairs(includes: set[tuple[str, str]]) -> list[str]:
-    """Returns a breach for each pair of the metadata's folders that differs from MUTUAL_METADATA_PAIRS."""
-    pairs = {f"{first} {second}" for first, second in includes if first < second and (second, first) in includes}
-    added, removed = sorted(pairs - MUTUAL_METADATA_PAIRS), sorted(MUTUAL_METADATA_PAIRS - pairs)
-    return ([f"server/metadata: the folders '{pair}' include each other" for pair in added]
-            + [f"remove '{pair}' from MUTUAL_METADATA_PAIRS" for pair in removed])
-
-
 def main():
     breaches = []
     uses = collections.defaultdict(set)
-    metadata_includes = set()
     for top in ("server", "storage", "client"):
         for path in sorted((ROOT / top).rglob("*")):
             if path.suffix not in (".h", ".cc"):
@@ -213,10 +207,8 @@ def main():
             for include in INCLUDE.findall(text):
                 if include.startswith("absl/") or include.startswith("google/protobuf/"):
                     continue
-                if used := folder_of(pathlib.PurePath(include)):
-                    uses[folder].add(used)
-                if (own := DOMAIN.match(relative.as_posix())) and (other := DOMAIN.match(include)):
-                    metadata_includes.add((own[1], other[1]))
+                if used := unit_of(pathlib.PurePath(include)):
+                    uses[unit_of(relative)].add(used)
                 if not is_allowed(include, folder, allowed):
                     breaches.append(f"{relative}: {folder} may not include {include}")
             code = strip_comments(text)
@@ -231,7 +223,7 @@ def main():
                 breaches.append(f"{relative}: include <fmt/ranges.h>, which declares fmt::join since fmt 11")
             if "#pragma once" not in text and path.suffix == ".h":
                 breaches.append(f"{relative}: a header without #pragma once")
-    breaches += find_cycle(uses) + find_new_pairs(metadata_includes)
+    breaches += find_cycle(uses)
     for breach in breaches:
         print(breach)
     print(f"{len(breaches)} breaches")

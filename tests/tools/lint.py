@@ -37,8 +37,8 @@ OXLINT = "oxlint@1.100.0"
 # clang-tidy spends most of its time on shared headers, so it checks each of these groups of folders as one unit. A file
 # belongs to the first group that has it. File-local names must be unique within a group and namespace.
 CPP_UNITS = (
-    "server/metadata", "server/kafka", "server/etcd", "server/controller server/shards", "client/cli",
-    "client/common client/flags",
+    "server/metadata", "server/commands", "server/kafka", "server/etcd", "server/controller server/shards",
+    "client/cli", "client/common client/flags",
     "server/rpc server/net server/security server/observability",
     "server/node server/publish server/raft server/runtime server/identity",
     "server/admin server/faults server/backup server/base storage", "server", "client deploy",

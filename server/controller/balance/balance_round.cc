@@ -7,12 +7,12 @@
 #include <utility>
 
 #include "server/base/errors.h"
+#include "server/commands/balance/throttles.h"
 #include "server/controller/balance/balance_status.h"
 #include "server/controller/balance/balance_view.h"
 #include "server/controller/balance/copy_budget.h"
 #include "server/controller/balance/lost_brokers.h"
 #include "server/controller/balance/move_progress.h"
-#include "server/metadata/balance/throttles.h"
 
 namespace kvorum::controller {
 namespace {

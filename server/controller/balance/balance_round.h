@@ -11,9 +11,9 @@
 #include "kvorum/v1/balance.pb.h"
 #include "server/base/persistent_map.h"
 #include "server/base/time.h"
+#include "server/commands/balance/balance_step.h"
+#include "server/commands/balance/size_reports.h"
 #include "server/controller/balance/write_meter.h"
-#include "server/metadata/balance/balance_step.h"
-#include "server/metadata/balance/size_reports.h"
 
 namespace kvorum::controller {
 

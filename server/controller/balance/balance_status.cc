@@ -9,9 +9,9 @@
 #include <set>
 #include <utility>
 
-#include "server/metadata/balance/balance_commands.h"
-#include "server/metadata/balance/throttles.h"
-#include "server/metadata/brokers/served_topics.h"
+#include "server/commands/balance/balance_commands.h"
+#include "server/commands/balance/throttles.h"
+#include "server/commands/placement/served_topics.h"
 #include "server/metadata/policies/topic_patterns.h"
 
 namespace kvorum::controller {

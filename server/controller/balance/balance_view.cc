@@ -8,10 +8,10 @@
 #include <string_view>
 
 #include "server/base/errors.h"
-#include "server/metadata/balance/stop_check.h"
-#include "server/metadata/brokers/served_topics.h"
+#include "server/commands/brokers/stop_check.h"
+#include "server/commands/placement/replica_placement.h"
+#include "server/commands/placement/served_topics.h"
 #include "server/metadata/policies/topic_patterns.h"
-#include "server/metadata/topics/replica_placement.h"
 
 namespace kvorum::controller {
 namespace {

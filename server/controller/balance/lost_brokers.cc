@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/commands/placement/served_topics.h"
 #include "server/controller/balance/balance_status.h"
-#include "server/metadata/brokers/served_topics.h"
 
 namespace kvorum::controller {
 namespace {

@@ -3,7 +3,7 @@
 #include <chrono>
 #include <cmath>
 
-#include "server/metadata/balance/size_reports.h"
+#include "server/commands/balance/size_reports.h"
 
 namespace kvorum::controller {
 namespace {

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "server/base/mutants.h"
-#include "server/metadata/tenants/tenant_outcome.h"
-#include "server/metadata/tenants/tenant_writes.h"
+#include "server/commands/tenants/tenant_outcome.h"
+#include "server/commands/tenants/tenant_writes.h"
 #include "server/metadata/tenants/work.h"
 
 namespace kvorum::controller {

@@ -7,13 +7,13 @@
 
 #include "absl/status/statusor.h"
 #include "kvorum/v1/raft.pb.h"
+#include "server/commands/tenants/tenant_writes.h"
 #include "server/controller/deferred_replies.h"
 #include "server/controller/tenants/tenant_leases.h"
 #include "server/controller/tenants/tenant_room.h"
 #include "server/controller/tenants/tenant_upkeep.h"
 #include "server/leader/leader_duty.h"
 #include "server/leader/plan.h"
-#include "server/metadata/tenants/tenant_writes.h"
 
 namespace kvorum::controller {
 

@@ -5,7 +5,7 @@
 
 #include "server/base/background_free.h"
 #include "server/base/mutants.h"
-#include "server/metadata/tenants/tenant_writes.h"
+#include "server/commands/tenants/tenant_writes.h"
 #include "server/metadata/tenants/work.h"
 
 namespace kvorum::controller {

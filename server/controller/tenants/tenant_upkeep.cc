@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "server/base/mutants.h"
-#include "server/metadata/tenants/tenant_credentials.h"
-#include "server/metadata/tenants/tenant_writes.h"
+#include "server/commands/tenants/tenant_credentials.h"
+#include "server/commands/tenants/tenant_writes.h"
 #include "server/metadata/tenants/work.h"
 
 namespace kvorum::controller {

@@ -13,7 +13,7 @@
 #include "client/common/scram/scram.h"
 #include "server/base/status_macros.h"
 #include "server/etcd/api/errors.h"
-#include "server/metadata/record_visit.h"
+#include "server/metadata/common/record_visit.h"
 #include "server/metadata/tenants/permissions.h"
 
 namespace kvorum::etcd {

@@ -7,10 +7,10 @@
 #include "absl/strings/escaping.h"
 #include "client/common/scram/scram.h"
 #include "server/base/status_macros.h"
+#include "server/commands/credentials/credentials_commands.h"
 #include "server/etcd/api/errors.h"
 #include "server/etcd/front/calls.h"
-#include "server/metadata/credentials/credentials_commands.h"
-#include "server/metadata/record_visit.h"
+#include "server/metadata/common/record_visit.h"
 
 namespace kvorum::etcd {
 namespace {

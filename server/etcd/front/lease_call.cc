@@ -3,11 +3,11 @@
 #include <utility>
 
 #include "server/base/status_macros.h"
+#include "server/commands/tenants/tenant_writes.h"
 #include "server/etcd/api/errors.h"
 #include "server/etcd/front/calls.h"
 #include "server/etcd/front/lease_scans.h"
 #include "server/etcd/front/scan_call.h"
-#include "server/metadata/tenants/tenant_writes.h"
 
 namespace kvorum::etcd {
 namespace {

@@ -2,9 +2,9 @@
 #include <utility>
 
 #include "server/base/status_macros.h"
+#include "server/commands/credentials/credentials_commands.h"
 #include "server/etcd/api/errors.h"
 #include "server/etcd/front/calls.h"
-#include "server/metadata/credentials/credentials_commands.h"
 
 namespace kvorum::etcd {
 namespace {

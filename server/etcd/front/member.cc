@@ -6,10 +6,10 @@
 #include <optional>
 #include <utility>
 
+#include "server/commands/tenants/tenant_writes.h"
+#include "server/commands/tenants/user_limits.h"
 #include "server/etcd/api/errors.h"
 #include "server/etcd/front/wire.h"
-#include "server/metadata/tenants/tenant_writes.h"
-#include "server/metadata/tenants/user_limits.h"
 
 namespace kvorum::etcd {
 namespace {

@@ -15,8 +15,8 @@
 #include "server/base/budget.h"
 #include "server/base/one_way_flag.h"
 #include "server/base/time.h"
+#include "server/commands/access/authorization.h"
 #include "server/etcd/api/call.h"
-#include "server/metadata/access/authorization.h"
 #include "server/metadata/metadata_image.h"
 #include "server/publish/committed_state.h"
 #include "server/publish/freshness.h"
@@ -33,7 +33,7 @@ struct FrontConfig {
   int64_t slice = 1'000;
   size_t budget_bytes = size_t{256} << 20;  // for calls, for responses and for watches
   BudgetRegistry* budgets = nullptr;        // optional
-  DenialObserver* denials = nullptr;  // optional
+  DenialObserver* denials = nullptr;        // optional
   // The range of the tenants' own ports, or zeros, and this member's offset from it.
   int32_t first_tenant_port = 0;
   int32_t last_tenant_port = 0;

@@ -3,12 +3,12 @@
 #include <utility>
 
 #include "server/base/status_macros.h"
+#include "server/commands/tenants/tenant_writes.h"
 #include "server/etcd/api/errors.h"
 #include "server/etcd/front/calls.h"
 #include "server/etcd/front/request_form.h"
 #include "server/etcd/front/scan_call.h"
 #include "server/etcd/front/txn_response.h"
-#include "server/metadata/tenants/tenant_writes.h"
 
 namespace kvorum::etcd {
 namespace {

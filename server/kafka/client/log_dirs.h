@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "server/commands/balance/size_reports.h"
 #include "server/kafka/wire/api.h"
-#include "server/metadata/balance/size_reports.h"
 #include "server/metadata/metadata_image.h"
 
 namespace kvorum::kafka {

@@ -8,9 +8,9 @@
 #include <memory>
 #include <utility>
 
-#include "server/metadata/access/authorization.h"
+#include "server/commands/access/authorization.h"
 #include "server/metadata/acls/authorizer.h"
-#include "server/metadata/request_checks.h"
+#include "server/metadata/common/request_checks.h"
 
 namespace kvorum::kafka {
 namespace {

@@ -6,11 +6,11 @@
 #include <tuple>
 #include <utility>
 
+#include "server/commands/acls/acl_filter.h"
+#include "server/commands/acls/acls_commands.h"
 #include "server/kafka/front/access.h"
 #include "server/kafka/front/handlers.h"
 #include "server/kafka/front/item_batch.h"
-#include "server/metadata/acls/acl_filter.h"
-#include "server/metadata/acls/acls_commands.h"
 
 namespace kvorum::kafka {
 namespace {

@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/commands/brokers/brokers_commands.h"
+#include "server/commands/topics/topics_commands.h"
 #include "server/kafka/front/handlers.h"
 #include "server/kafka/front/item_batch.h"
-#include "server/metadata/brokers/brokers_commands.h"
-#include "server/metadata/kafka/kafka_features.h"
-#include "server/metadata/topics/topics_commands.h"
+#include "server/metadata/kafka_features.h"
 
 namespace kvorum::kafka {
 namespace {

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "client/common/text/utf8.h"
-#include "server/metadata/request_checks.h"
+#include "server/metadata/common/request_checks.h"
 
 namespace kvorum::kafka {
 

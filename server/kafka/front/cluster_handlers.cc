@@ -3,10 +3,10 @@
 #include <map>
 #include <utility>
 
+#include "server/commands/common/item_status.h"
 #include "server/kafka/front/access.h"
 #include "server/kafka/front/handlers.h"
-#include "server/metadata/item_status.h"
-#include "server/metadata/kafka/kafka_features.h"
+#include "server/metadata/kafka_features.h"
 
 namespace kvorum::kafka {
 namespace {

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "kvorum/v1/backup.pb.h"
+#include "server/commands/access/authorization.h"
 #include "server/kafka/front/ports.h"
-#include "server/metadata/access/authorization.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/publish/committed_state.h"
 #include "server/publish/committed_update.h"

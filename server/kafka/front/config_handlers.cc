@@ -5,12 +5,12 @@
 #include <set>
 #include <utility>
 
+#include "server/commands/configs/configs_commands.h"
 #include "server/kafka/front/access.h"
 #include "server/kafka/front/handlers.h"
 #include "server/kafka/front/item_batch.h"
 #include "server/kafka/view/names.h"
 #include "server/metadata/configs/config_keys.h"
-#include "server/metadata/configs/configs_commands.h"
 #include "server/metadata/topics/topic_names.h"
 
 namespace kvorum::kafka {

@@ -9,8 +9,8 @@
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/kafka/view/log_view.h"
-#include "server/metadata/kafka/kafka_features.h"
-#include "server/metadata/request_checks.h"
+#include "server/metadata/common/request_checks.h"
+#include "server/metadata/kafka_features.h"
 #include "server/metadata/restored_image.h"
 
 namespace kvorum::kafka {

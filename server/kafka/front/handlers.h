@@ -11,7 +11,7 @@ namespace kvorum::kafka {
 inline constexpr int8_t kStaticBrokerConfig = 4;
 
 // A handler translates a request into commands or reads, fills the response, and calls Finish()
-// exactly once. Handlers hold no rules about the metadata: those are in server/metadata.
+// exactly once. Handlers hold no rules about the metadata: those are in server/commands.
 
 // broker_handlers.cc
 void Handle(const ExchangePtr<BrokerRegistrationRequest>& call);

@@ -8,7 +8,7 @@
 #include "absl/strings/escaping.h"
 #include "client/common/scram/scram.h"
 #include "server/kafka/front/access.h"
-#include "server/metadata/request_checks.h"
+#include "server/metadata/common/request_checks.h"
 
 namespace kvorum::kafka {
 namespace {

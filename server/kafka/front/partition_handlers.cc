@@ -4,9 +4,9 @@
 #include <set>
 #include <utility>
 
+#include "server/commands/topics/topics_commands.h"
 #include "server/kafka/front/handlers.h"
 #include "server/kafka/front/item_batch.h"
-#include "server/metadata/topics/topics_commands.h"
 
 namespace kvorum::kafka {
 namespace {

@@ -13,10 +13,10 @@
 #include "kvorum/v1/quorum.pb.h"
 #include "server/base/port_state.h"
 #include "server/base/time.h"
+#include "server/commands/kafka/history_guard.h"
 #include "server/controller/commands.h"
 #include "server/controller/request_context.h"
 #include "server/kafka/wire/outgoing.h"
-#include "server/metadata/kafka/history_guard.h"
 #include "server/metadata/metadata_image.h"
 #include "server/publish/committed_log.h"
 

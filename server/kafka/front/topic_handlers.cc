@@ -5,13 +5,13 @@
 #include <string>
 #include <utility>
 
+#include "server/commands/configs/kafka_config_rules.h"
+#include "server/commands/topics/topics_commands.h"
 #include "server/kafka/front/access.h"
 #include "server/kafka/front/handlers.h"
 #include "server/kafka/front/item_batch.h"
 #include "server/kafka/view/names.h"
 #include "server/metadata/configs/config_keys.h"
-#include "server/metadata/configs/kafka_config_rules.h"
-#include "server/metadata/topics/topics_commands.h"
 
 namespace kvorum::kafka {
 namespace {

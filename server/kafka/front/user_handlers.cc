@@ -1,11 +1,11 @@
 #include <utility>
 
 #include "client/common/scram/scram.h"
+#include "server/commands/credentials/credentials_commands.h"
+#include "server/commands/quotas/quotas_commands.h"
 #include "server/kafka/front/handlers.h"
 #include "server/kafka/front/item_batch.h"
 #include "server/kafka/view/names.h"
-#include "server/metadata/credentials/credentials_commands.h"
-#include "server/metadata/quotas/quotas_commands.h"
 
 namespace kvorum::kafka {
 namespace {

@@ -12,7 +12,7 @@
 
 #include "server/base/errors.h"
 #include "server/kafka/properties/findings.h"
-#include "server/metadata/request_checks.h"
+#include "server/metadata/common/request_checks.h"
 
 namespace kvorum::kafka {
 namespace {

@@ -5,12 +5,12 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/commands/balance/throttles.h"
+#include "server/commands/kafka/kafka_commands.h"
 #include "server/kafka/kraft_files/move_rules.h"
 #include "server/kafka/view/log_view.h"
-#include "server/metadata/balance/throttles.h"
 #include "server/metadata/image_writer.h"
-#include "server/metadata/kafka/kafka_commands.h"
-#include "server/metadata/kafka/kafka_features.h"
+#include "server/metadata/kafka_features.h"
 #include "server/metadata/metadata_delta.h"
 
 namespace kvorum::kafka {

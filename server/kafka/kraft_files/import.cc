@@ -24,10 +24,10 @@
 #include "server/kafka/kraft_files/recovery.h"
 #include "server/kafka/properties/findings.h"
 #include "server/kafka/view/names.h"
+#include "server/metadata/common/request_checks.h"
 #include "server/metadata/configs/config_keys.h"
-#include "server/metadata/kafka/kafka_features.h"
+#include "server/metadata/kafka_features.h"
 #include "server/metadata/metadata_level.h"
-#include "server/metadata/request_checks.h"
 
 namespace kvorum::kafka {
 namespace {

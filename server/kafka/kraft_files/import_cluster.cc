@@ -11,9 +11,9 @@
 #include "server/kafka/kraft_files/import_builder.h"
 #include "server/kafka/kraft_files/move_rules.h"
 #include "server/kafka/properties/findings.h"
-#include "server/metadata/kafka/kafka_features.h"
+#include "server/metadata/common/request_checks.h"
+#include "server/metadata/kafka_features.h"
 #include "server/metadata/metadata_level.h"
-#include "server/metadata/request_checks.h"
 #include "server/metadata/topics/topic_names.h"
 
 namespace kvorum::kafka {

@@ -15,16 +15,16 @@
 #include "client/common/text/value_parser.h"
 #include "server/base/errors.h"
 #include "server/base/random.h"
+#include "server/commands/acls/acls_commands.h"
+#include "server/commands/configs/resource_plan.h"
+#include "server/commands/quotas/quotas_commands.h"
 #include "server/kafka/kraft_files/import_builder.h"
 #include "server/kafka/properties/findings.h"
 #include "server/kafka/properties/property_values.h"
 #include "server/kafka/view/names.h"
-#include "server/metadata/acls/acls_commands.h"
+#include "server/metadata/common/request_checks.h"
 #include "server/metadata/configs/config_keys.h"
-#include "server/metadata/configs/resource_plan.h"
-#include "server/metadata/kafka/kafka_features.h"
-#include "server/metadata/quotas/quotas_commands.h"
-#include "server/metadata/request_checks.h"
+#include "server/metadata/kafka_features.h"
 
 namespace kvorum::kafka {
 namespace {

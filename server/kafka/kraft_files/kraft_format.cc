@@ -13,12 +13,12 @@
 #include "client/common/text/value_parser.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/commands/credentials/credentials_commands.h"
 #include "server/kafka/properties/kafka_text.h"
 #include "server/kafka/view/records.h"
 #include "server/kafka/wire/batch_builder.h"
 #include "server/kafka/wire/metadata_records.h"
-#include "server/metadata/credentials/credentials_commands.h"
-#include "server/metadata/kafka/kafka_features.h"
+#include "server/metadata/kafka_features.h"
 
 namespace kvorum::kafka {
 namespace {

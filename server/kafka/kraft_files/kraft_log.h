@@ -12,8 +12,8 @@
 
 #include "absl/status/status.h"
 #include "server/base/ids.h"
+#include "server/commands/kafka/history_guard.h"
 #include "server/kafka/kraft_files/kraft_state.h"
-#include "server/metadata/kafka/history_guard.h"
 
 namespace kvorum::kafka {
 

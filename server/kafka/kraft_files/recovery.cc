@@ -8,8 +8,8 @@
 #include "server/base/errors.h"
 #include "server/kafka/properties/findings.h"
 #include "server/kafka/view/log_view.h"
+#include "server/metadata/common/request_checks.h"
 #include "server/metadata/image_writer.h"
-#include "server/metadata/request_checks.h"
 #include "server/metadata/restored_image.h"
 
 namespace kvorum::kafka {

@@ -17,7 +17,7 @@
 #include "server/kafka/properties/mapped_settings.h"
 #include "server/kafka/properties/property_table.h"
 #include "server/kafka/properties/property_values.h"
-#include "server/metadata/request_checks.h"
+#include "server/metadata/common/request_checks.h"
 
 namespace kvorum::kafka {
 namespace {

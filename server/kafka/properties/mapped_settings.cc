@@ -10,10 +10,10 @@
 #include "client/common/text/value_parser.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/commands/configs/kafka_config_rules.h"
 #include "server/config/settings.h"
 #include "server/kafka/properties/property_table.h"
 #include "server/kafka/properties/property_values.h"
-#include "server/metadata/configs/kafka_config_rules.h"
 
 namespace kvorum::kafka {
 namespace {

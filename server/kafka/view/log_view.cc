@@ -6,9 +6,9 @@
 #include "server/kafka/view/records.h"
 #include "server/kafka/wire/metadata_records.h"
 #include "server/metadata/image_writer.h"
-#include "server/metadata/kafka/kafka_features.h"
-#include "server/metadata/kafka/translation_hints.h"
+#include "server/metadata/kafka_features.h"
 #include "server/metadata/record_codec.h"
+#include "server/metadata/translation_hints.h"
 
 namespace kvorum::kafka {
 namespace {

@@ -6,9 +6,9 @@
 
 #include "server/kafka/view/names.h"
 #include "server/kafka/wire/metadata_records.h"
+#include "server/metadata/common/record_visit.h"
 #include "server/metadata/configs/config_keys.h"
-#include "server/metadata/kafka/kafka_features.h"
-#include "server/metadata/record_visit.h"
+#include "server/metadata/kafka_features.h"
 
 namespace kvorum::kafka {
 namespace {

@@ -15,7 +15,7 @@
 #include "server/base/uuid.h"
 #include "server/metadata/acls/acl_host.h"
 #include "server/metadata/acls/caller.h"
-#include "server/metadata/domain.h"
+#include "server/metadata/common/domain.h"
 
 namespace kvorum {
 

@@ -12,7 +12,7 @@
 #include "server/base/ids.h"
 #include "server/base/persistent_map.h"
 #include "server/base/uuid.h"
-#include "server/metadata/domain.h"
+#include "server/metadata/common/domain.h"
 
 namespace kvorum {
 

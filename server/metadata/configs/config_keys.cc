@@ -8,8 +8,8 @@
 #include <limits>
 
 #include "server/base/errors.h"
+#include "server/metadata/common/request_checks.h"
 #include "server/metadata/configs/config_key_tables.h"
-#include "server/metadata/request_checks.h"
 
 namespace kvorum {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "server/base/check.h"
 #include "server/base/crc32c.h"
-#include "server/metadata/make_change.h"
+#include "server/metadata/common/make_change.h"
 
 namespace kvorum {
 namespace {

@@ -12,7 +12,7 @@
 #include "server/base/ids.h"
 #include "server/base/persistent_map.h"
 #include "server/metadata/brokers/brokers_image.h"
-#include "server/metadata/domain.h"
+#include "server/metadata/common/domain.h"
 #include "server/metadata/entries/stored_entry.h"
 
 namespace kvorum {

@@ -9,7 +9,7 @@
 #include "kvorum/v1/record.pb.h"
 #include "server/base/ids.h"
 #include "server/base/persistent_map.h"
-#include "server/metadata/domain.h"
+#include "server/metadata/common/domain.h"
 
 namespace kvorum {
 

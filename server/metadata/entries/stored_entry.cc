@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "server/metadata/entity_hash.h"
+#include "server/metadata/common/entity_hash.h"
 
 namespace kvorum {
 

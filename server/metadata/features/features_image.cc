@@ -7,9 +7,9 @@
 
 #include "server/base/check.h"
 #include "server/base/crc32c.h"
-#include "server/metadata/entity_hash.h"
-#include "server/metadata/make_change.h"
-#include "server/metadata/record_visit.h"
+#include "server/metadata/common/entity_hash.h"
+#include "server/metadata/common/make_change.h"
+#include "server/metadata/common/record_visit.h"
 
 namespace kvorum {
 namespace {

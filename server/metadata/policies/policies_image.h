@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "server/base/persistent_map.h"
-#include "server/metadata/domain.h"
+#include "server/metadata/common/domain.h"
 #include "server/metadata/policies/topic_patterns.h"
 
 namespace kvorum {

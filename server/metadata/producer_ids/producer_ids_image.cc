@@ -6,8 +6,8 @@
 
 #include "server/base/check.h"
 #include "server/base/crc32c.h"
-#include "server/metadata/entity_hash.h"
-#include "server/metadata/make_change.h"
+#include "server/metadata/common/entity_hash.h"
+#include "server/metadata/common/make_change.h"
 
 namespace kvorum {
 

@@ -10,7 +10,7 @@
 #include "server/base/persistent_map.h"
 #include "server/base/shared_bytes.h"
 #include "server/base/uuid.h"
-#include "server/metadata/domain.h"
+#include "server/metadata/common/domain.h"
 
 namespace kvorum {
 

@@ -11,7 +11,7 @@
 #include "server/base/ids.h"
 #include "server/base/persistent_map.h"
 #include "server/base/uuid.h"
-#include "server/metadata/domain.h"
+#include "server/metadata/common/domain.h"
 #include "server/metadata/entries/entries_image.h"
 
 namespace kvorum {

@@ -8,7 +8,7 @@
 
 #include "server/base/check.h"
 #include "server/base/crc32c.h"
-#include "server/metadata/entity_hash.h"
+#include "server/metadata/common/entity_hash.h"
 #include "server/metadata/topics/topics_image.h"
 
 namespace kvorum {

@@ -1,6 +1,6 @@
 # Holds our codecs, our view of the log and our config rules against Kafka's own classes.
 kvorum_binary(kafka_codec_tool SOURCES configs.cc facts.cc history.cc main.cc messages.cc
-              DEPS kvorum_kafka_view absl::strings GTest::gmock)
+              DEPS kvorum_commands kvorum_kafka_view absl::strings GTest::gmock)
 target_compile_options(kafka_codec_tool PRIVATE ${KVORUM_TEST_OPTIONS})
 add_dependencies(tested kafka_codec_tool)
 

@@ -2,10 +2,10 @@
 #include <string>
 
 #include "absl/strings/escaping.h"
+#include "server/commands/configs/kafka_config_rules.h"
+#include "server/commands/configs/resource_plan.h"
 #include "server/kafka/view/names.h"
 #include "server/metadata/configs/config_key_tables.h"
-#include "server/metadata/configs/kafka_config_rules.h"
-#include "server/metadata/configs/resource_plan.h"
 #include "tests/kafka/codec/tool.h"
 #include "tests/unit/metadata/kafka_world.h"
 

@@ -4,7 +4,7 @@
 #include "absl/strings/escaping.h"
 #include "server/kafka/wire/metadata_records.h"
 #include "server/kafka/wire/requests.h"
-#include "server/metadata/kafka/kafka_features.h"
+#include "server/metadata/kafka_features.h"
 #include "tests/kafka/codec/tool.h"
 
 namespace kvorum::kafka {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "server/base/check.h"
-#include "server/metadata/record_visit.h"
+#include "server/metadata/common/record_visit.h"
 #include "server/raft/raft_state.h"
 #include "tests/sim/checkers/checks.h"
 #include "tests/sim/sim_process.h"

@@ -7,7 +7,7 @@
 #include <variant>
 
 #include "server/base/check.h"
-#include "server/metadata/commands.h"
+#include "server/commands/commands.h"
 #include "tests/sim/checkers/checks.h"
 #include "tests/sim/sim_process.h"
 

@@ -4,8 +4,8 @@
 
 #include "server/base/check.h"
 #include "server/base/overloaded.h"
-#include "server/metadata/claims/hand_over.h"
-#include "server/metadata/record_visit.h"
+#include "server/commands/claims/hand_over.h"
+#include "server/metadata/common/record_visit.h"
 
 namespace kvorum::sim {
 

@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "server/base/uuid.h"
-#include "server/metadata/kafka/kafka_features.h"
+#include "server/metadata/kafka_features.h"
 #include "tests/sim/checkers/reference_cluster.h"
 
 namespace kvorum::sim {

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "server/base/check.h"
-#include "server/metadata/commands.h"
-#include "server/metadata/kafka/history_guard.h"
+#include "server/commands/commands.h"
+#include "server/commands/kafka/history_guard.h"
 #include "tests/sim/checkers/store_checker.h"
 
 namespace kvorum::sim {

@@ -9,7 +9,7 @@
 
 #include "server/base/check.h"
 #include "server/base/errors.h"
-#include "server/metadata/sessions/locks.h"
+#include "server/commands/sessions/locks.h"
 #include "tests/sim/checkers/checks.h"
 #include "tests/sim/sim_process.h"
 

@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "server/base/check.h"
+#include "server/commands/entries/entries_commands.h"
 #include "server/metadata/acls/authorizer.h"
-#include "server/metadata/entries/entries_commands.h"
 
 namespace kvorum::sim {
 namespace {

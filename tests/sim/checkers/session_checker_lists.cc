@@ -6,7 +6,7 @@
 
 #include "server/base/check.h"
 #include "server/base/errors.h"
-#include "server/metadata/commands.h"
+#include "server/commands/commands.h"
 #include "tests/sim/checkers/session_checker.h"
 
 namespace kvorum::sim {

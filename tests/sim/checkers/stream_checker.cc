@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "server/base/check.h"
+#include "server/metadata/common/record_visit.h"
 #include "server/metadata/metadata_delta.h"
-#include "server/metadata/record_visit.h"
 #include "tests/sim/checkers/checks.h"
 
 namespace kvorum::sim {

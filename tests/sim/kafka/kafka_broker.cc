@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "server/base/check.h"
-#include "server/metadata/kafka/kafka_features.h"
+#include "server/metadata/kafka_features.h"
 
 namespace kvorum::sim {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
-#include "server/metadata/brokers/broker_fencing.h"
+#include "server/commands/brokers/broker_fencing.h"
 #include "tests/sim/checkers/checks.h"
 
 namespace kvorum::sim {

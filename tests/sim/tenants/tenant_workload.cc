@@ -4,7 +4,7 @@
 #include <iterator>
 
 #include "server/base/check.h"
-#include "server/metadata/features/features_commands.h"
+#include "server/commands/features/features_commands.h"
 #include "server/metadata/record_codec.h"
 #include "server/metadata/tenants/tenant.h"
 #include "storage/log_verifier.h"

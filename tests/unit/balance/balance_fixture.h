@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
+#include "server/commands/balance/throttles.h"
 #include "server/controller/balance_driver.h"
-#include "server/metadata/balance/throttles.h"
 #include "tests/unit/controller/controller_fixture.h"
 
 namespace kvorum::controller {

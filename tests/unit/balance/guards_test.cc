@@ -1,7 +1,7 @@
 #include <fmt/format.h>
 
+#include "server/commands/brokers/stop_check.h"
 #include "server/kafka/kraft_files/export.h"
-#include "server/metadata/balance/stop_check.h"
 #include "server/metadata/restored_image.h"
 #include "tests/unit/balance/balance_fixture.h"
 

@@ -3,7 +3,7 @@
 
 #include <map>
 
-#include "server/metadata/balance/stop_check.h"
+#include "server/commands/brokers/stop_check.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/metadata_level.h"
 #include "tests/unit/controller/exclusive_topics_fixture.h"

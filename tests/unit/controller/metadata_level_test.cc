@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "server/metadata/features/features_commands.h"
+#include "server/commands/features/features_commands.h"
 #include "tests/support/access.h"
 #include "tests/support/requests.h"
 #include "tests/unit/controller/controller_fixture.h"

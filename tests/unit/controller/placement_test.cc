@@ -3,7 +3,7 @@
 
 #include <limits>
 
-#include "server/metadata/claims/placement_view.h"
+#include "server/commands/claims/placement_view.h"
 #include "server/metadata/configs/config_keys.h"
 #include "tests/unit/controller/services_fixture.h"
 

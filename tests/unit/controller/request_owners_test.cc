@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "server/metadata/features/features_commands.h"
+#include "server/commands/features/features_commands.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/metadata_level.h"
 #include "tests/support/access.h"

@@ -1,7 +1,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "server/metadata/brokers/served_topics.h"
+#include "server/commands/placement/served_topics.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/restored_image.h"
 #include "tests/unit/controller/services_fixture.h"

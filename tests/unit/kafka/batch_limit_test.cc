@@ -1,4 +1,4 @@
-#include "server/metadata/kafka/batch_limit.h"
+#include "server/commands/kafka/batch_limit.h"
 
 #include "server/kafka/view/records.h"
 #include "tests/unit/kafka/front_fixture.h"

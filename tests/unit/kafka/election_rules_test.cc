@@ -2,8 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "server/commands/features/level_raise.h"
 #include "server/metadata/configs/config_keys.h"
-#include "server/metadata/features/level_raise.h"
 #include "tests/unit/kafka/partition_world.h"
 
 namespace kvorum {

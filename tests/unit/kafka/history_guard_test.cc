@@ -1,5 +1,5 @@
 // The guard of the brokers' history, metadata rules C14 to C16.
-#include "server/metadata/kafka/history_guard.h"
+#include "server/commands/kafka/history_guard.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -7,8 +7,8 @@
 #include <array>
 #include <vector>
 
+#include "server/commands/partitions/election_rules.h"
 #include "server/metadata/metadata_delta.h"
-#include "server/metadata/topics/election_rules.h"
 
 namespace kvorum {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "kvorum/v1/broker.pb.h"
 #include "kvorum/v1/kafka.pb.h"
-#include "server/metadata/kafka/kafka_features.h"
+#include "server/metadata/kafka_features.h"
 #include "server/metadata/metadata_level.h"
 
 namespace kvorum {

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "server/metadata/kafka/kafka_topics.h"
+#include "server/commands/topics/kafka_topics.h"
 #include "tests/unit/kafka/kafka_requests.h"
 #include "tests/unit/metadata/metadata_world.h"
 

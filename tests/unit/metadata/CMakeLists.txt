@@ -1,1 +1,1 @@
-kvorum_test(metadata_unit_test LABEL unit DEPS kvorum_metadata kvorum_client_headers)
+kvorum_test(metadata_unit_test LABEL unit DEPS kvorum_commands kvorum_client_headers)

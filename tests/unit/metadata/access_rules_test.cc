@@ -1,7 +1,7 @@
 // Checks the documented access rule of each method against the schema. KVORUM_REWRITE_GOLDEN=1
 // regenerates docs/reference/permissions.md. Review the difference before you commit it.
 
-#include "server/metadata/access/access_rules.h"
+#include "server/commands/access/access_rules.h"
 
 #include <fmt/format.h>
 

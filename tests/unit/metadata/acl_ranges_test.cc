@@ -1,5 +1,5 @@
 // CIDR ranges as the hosts of ACLs, metadata rule A9.
-#include "server/metadata/acls/acl_ranges.h"
+#include "server/commands/acls/acl_ranges.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

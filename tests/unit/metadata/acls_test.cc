@@ -3,7 +3,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/metadata/acls/acl_filter.h"
+#include "server/commands/acls/acl_filter.h"
 #include "tests/support/requests.h"
 #include "tests/unit/metadata/metadata_world.h"
 

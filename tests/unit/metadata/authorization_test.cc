@@ -1,7 +1,7 @@
 // Authorizes every kind of request for every kind of caller. If a request names no resource, the
 // result must follow from the schema's rule alone.
 
-#include "server/metadata/access/authorization.h"
+#include "server/commands/access/authorization.h"
 
 #include <gtest/gtest.h>
 

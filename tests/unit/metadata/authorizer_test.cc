@@ -6,7 +6,7 @@
 
 #include "gtest/gtest.h"
 #include "server/base/random.h"
-#include "server/metadata/acls/acls_commands.h"
+#include "server/commands/acls/acls_commands.h"
 
 namespace kvorum {
 namespace {

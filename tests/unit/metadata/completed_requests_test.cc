@@ -1,12 +1,12 @@
-#include "server/metadata/requests/completed_requests.h"
+#include "server/commands/requests/completed_requests.h"
 
 #include <string>
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "server/commands/requests/request_expiry.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/record_codec.h"
-#include "server/metadata/requests/request_expiry.h"
 #include "tests/unit/metadata/metadata_world.h"
 
 namespace kvorum {

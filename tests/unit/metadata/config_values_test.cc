@@ -7,7 +7,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/metadata/topics/topic_settings.h"
+#include "server/commands/partitions/topic_settings.h"
 #include "tests/unit/metadata/metadata_world.h"
 
 namespace kvorum {

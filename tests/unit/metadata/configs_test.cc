@@ -4,8 +4,8 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "server/commands/partitions/topic_settings.h"
 #include "server/metadata/configs/config_keys.h"
-#include "server/metadata/topics/topic_settings.h"
 #include "tests/unit/metadata/metadata_world.h"
 
 namespace kvorum {

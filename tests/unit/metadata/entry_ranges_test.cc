@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "server/metadata/entries/entry_scan.h"
+#include "server/commands/entries/entry_scan.h"
 #include "server/metadata/record_codec.h"
 #include "tests/unit/metadata/store_world.h"
 

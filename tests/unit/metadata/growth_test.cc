@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "server/metadata/commands.h"
+#include "server/commands/commands.h"
 #include "tests/support/requests.h"
 
 namespace kvorum {

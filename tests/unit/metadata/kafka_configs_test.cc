@@ -9,7 +9,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "server/metadata/configs/config_key_tables.h"
-#include "server/metadata/kafka/kafka_features.h"
+#include "server/metadata/kafka_features.h"
 #include "tests/unit/metadata/metadata_world.h"
 
 namespace kvorum {

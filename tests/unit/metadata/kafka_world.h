@@ -3,7 +3,7 @@
 #include <string>
 
 #include "server/base/check.h"
-#include "server/metadata/kafka/kafka_features.h"
+#include "server/metadata/kafka_features.h"
 #include "tests/unit/metadata/metadata_world.h"
 
 namespace kvorum::kafka {

@@ -14,11 +14,11 @@
 #include "kvorum/v1/record.pb.h"
 #include "server/base/errors.h"
 #include "server/base/random.h"
-#include "server/metadata/brokers/broker_fencing.h"
-#include "server/metadata/commands.h"
+#include "server/commands/brokers/broker_fencing.h"
+#include "server/commands/commands.h"
+#include "server/commands/partitions/partition_moves.h"
 #include "server/metadata/metadata_delta.h"
 #include "server/metadata/metadata_image.h"
-#include "server/metadata/topics/partition_moves.h"
 
 namespace kvorum {
 

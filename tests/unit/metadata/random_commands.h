@@ -2,10 +2,10 @@
 
 #include <string>
 
-#include "server/metadata/commands.h"
-#include "server/metadata/requests/completed_requests.h"
-#include "server/metadata/requests/request_expiry.h"
-#include "server/metadata/sessions/locks.h"
+#include "server/commands/commands.h"
+#include "server/commands/requests/completed_requests.h"
+#include "server/commands/requests/request_expiry.h"
+#include "server/commands/sessions/locks.h"
 #include "tests/support/requests.h"
 #include "tests/unit/metadata/metadata_world.h"
 #include "tests/unit/metadata/random_tenants.h"

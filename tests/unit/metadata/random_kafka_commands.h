@@ -7,8 +7,8 @@
 #include <tuple>
 #include <vector>
 
+#include "server/commands/kafka/kafka_commands.h"
 #include "server/metadata/configs/config_keys.h"
-#include "server/metadata/kafka/kafka_commands.h"
 #include "tests/unit/metadata/kafka_world.h"
 #include "tests/unit/metadata/random_commands.h"
 

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "server/metadata/tenants/tenant_writes.h"
+#include "server/commands/tenants/tenant_writes.h"
 #include "tests/unit/metadata/metadata_world.h"
 
 namespace kvorum {

@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "server/metadata/common/record_visit.h"
 #include "server/metadata/record_codec.h"
-#include "server/metadata/record_visit.h"
 #include "server/metadata/requests/requests_image.h"
 #include "tests/support/source_path.h"
 

@@ -1,4 +1,4 @@
-#include "server/metadata/topics/replica_placement.h"
+#include "server/commands/placement/replica_placement.h"
 
 #include <algorithm>
 #include <map>

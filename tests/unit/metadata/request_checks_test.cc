@@ -1,4 +1,4 @@
-#include "server/metadata/request_checks.h"
+#include "server/metadata/common/request_checks.h"
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"

@@ -1,4 +1,4 @@
-#include "server/metadata/requests/request_index.h"
+#include "server/commands/requests/request_index.h"
 
 #include <cstdint>
 #include <map>
@@ -8,9 +8,9 @@
 
 #include "gtest/gtest.h"
 #include "server/base/random.h"
-#include "server/metadata/entity_hash.h"
-#include "server/metadata/requests/completed_requests.h"
-#include "server/metadata/requests/request_expiry.h"
+#include "server/commands/requests/completed_requests.h"
+#include "server/commands/requests/request_expiry.h"
+#include "server/metadata/common/entity_hash.h"
 
 namespace kvorum {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/metadata/brokers/broker_fencing.h"
+#include "server/commands/brokers/broker_fencing.h"
 #include "server/metadata/configs/config_keys.h"
 #include "tests/unit/metadata/random_commands.h"
 

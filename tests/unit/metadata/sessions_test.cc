@@ -4,10 +4,10 @@
 #include <string>
 
 #include "client/content_digest.h"
+#include "server/commands/sessions/locks.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/record_codec.h"
 #include "server/metadata/restored_image.h"
-#include "server/metadata/sessions/locks.h"
 #include "tests/unit/metadata/metadata_world.h"
 
 namespace kvorum {

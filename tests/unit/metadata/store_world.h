@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "server/metadata/sessions/locks.h"
+#include "server/commands/sessions/locks.h"
 #include "tests/support/access.h"
 #include "tests/support/requests.h"
 #include "tests/unit/metadata/metadata_world.h"

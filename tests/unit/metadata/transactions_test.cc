@@ -3,7 +3,7 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "server/metadata/features/features_commands.h"
+#include "server/commands/features/features_commands.h"
 #include "server/metadata/record_codec.h"
 #include "tests/support/requests.h"
 #include "tests/unit/metadata/metadata_world.h"

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "server/base/kafka_profile.h"
-#include "server/metadata/kafka/voter_lists.h"
+#include "server/commands/voters/voter_lists.h"
 
 namespace kvorum {
 namespace {

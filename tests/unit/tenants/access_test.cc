@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "server/metadata/tenants/tenant_ports.h"
-#include "server/metadata/tenants/user_limits.h"
+#include "server/commands/tenants/tenant_ports.h"
+#include "server/commands/tenants/user_limits.h"
 #include "tests/unit/tenants/tenant_world.h"
 
 namespace kvorum::tenants {

@@ -7,9 +7,9 @@
 #include <memory>
 #include <string>
 
+#include "server/commands/tenants/tenant_writes.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/record_codec.h"
-#include "server/metadata/tenants/tenant_writes.h"
 #include "storage/types/snapshot_manifest.h"
 #include "tests/unit/metadata/metadata_world.h"
 

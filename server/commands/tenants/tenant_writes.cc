@@ -1,0 +1,130 @@
+#include "server/commands/tenants/tenant_writes.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "server/commands/tenants/auth_changes.h"
+#include "server/commands/tenants/tenant_ports.h"
+#include "server/metadata/common/record_visit.h"
+#include "server/metadata/tenants/work.h"
+
+namespace kvorum::tenants {
+namespace {
+
+WriteDecision DecideCompaction(const Tenant& tenant, Revision revision) {
+  const Keyspace& keyspace = tenant.keyspace;
+  if (revision <= keyspace.compacted()) {
+    return {v1::TENANT_ERROR_COMPACTED};
+  }
+  if (revision > keyspace.revision()) {
+    return {v1::TENANT_ERROR_FUTURE_REVISION};
+  }
+  WriteDecision decision;
+  decision.outcome.set_revision(keyspace.revision());
+  v1::TenantCompactionRecord& record = *decision.record.mutable_tenant_compaction();
+  record.set_tenant_id(tenant.id());
+  record.set_compacted(revision);
+  record.set_trimmed(keyspace.trimmed());
+  return decision;
+}
+
+WriteDecision DecideGrant(const TenantsImage& image, const Tenant& tenant,
+                          const v1::TenantLeaseRecord& grant, const WriteRules& rules) {
+  const Keyspace::Leases& leases = tenant.keyspace.leases();
+  if (grant.lease_id() == 0 || leases.Contains(grant.lease_id())) {
+    return {v1::TENANT_ERROR_LEASE_EXISTS};
+  }
+  if (!rules.has_disk || !rules.has_memory) {
+    return {v1::TENANT_ERROR_NO_SPACE};
+  }
+  if (std::cmp_greater_equal(leases.size(), tenant.settings->max_leases()) ||
+      image.lease_count >= kMaxLeasesOfCluster) {
+    return {v1::TENANT_ERROR_TOO_MANY_LEASES};
+  }
+  WriteDecision decision;
+  decision.outcome.set_revision(tenant.keyspace.revision());
+  v1::TenantLeaseRecord& record = *decision.record.mutable_tenant_lease();
+  record.set_tenant_id(tenant.id());
+  record.set_lease_id(grant.lease_id());
+  record.set_ttl_seconds(std::clamp(grant.ttl_seconds(), kMinLeaseSeconds, kMaxLeaseSeconds));
+  return decision;
+}
+
+WriteDecision DecideMember(const TenantsImage& image, const v1::EtcdMemberRecord& member) {
+  WriteDecision decision;
+  if (std::optional<v1::EtcdMemberRecord> change = FindMemberChange(image, member)) {
+    *decision.record.mutable_etcd_member() = *std::move(change);
+  }
+  return decision;
+}
+
+}  // namespace
+
+v1::TenantError CheckRevision(const Keyspace& keyspace, Revision revision) {
+  if (revision > keyspace.revision()) {
+    return v1::TENANT_ERROR_FUTURE_REVISION;
+  }
+  return revision != 0 && revision < keyspace.compacted() ? v1::TENANT_ERROR_COMPACTED
+                                                          : v1::TENANT_ERROR_NONE;
+}
+
+int32_t SliceAtLevel(const MetadataImage& image, int32_t slice) {
+  return image.features().metadata_level() >= kTenantIsolationLevel ? slice : 0;
+}
+
+void CompleteRevision(const Tenant& tenant, size_t change_count, int32_t slice,
+                      WriteDecision& decision) {
+  decision.outcome.set_revision(tenant.keyspace.revision() + (change_count > 0 ? 1 : 0));
+  v1::TenantRevisionRecord& record = *decision.record.mutable_tenant_revision();
+  record.set_tenant_id(tenant.id());
+  record.set_revision(decision.outcome.revision());
+  record.set_change_count(static_cast<int32_t>(change_count));
+  if (slice > 0 && change_count > 1) {
+    record.set_remaining(tenant.keyspace.RemainingAfterSlice(record, {}, slice));
+  }
+  decision.work += (record.remaining() > 0 ? slice : record.change_count()) * kWorkOfChange;
+}
+
+WriteDecision DecideLeaseEnd(const Tenant& tenant, LeaseId id, int32_t slice) {
+  const Lease* lease = tenant.keyspace.leases().Find(id);
+  if (lease == nullptr) {
+    return {v1::TENANT_ERROR_LEASE_NOT_FOUND};
+  }
+  WriteDecision decision;
+  decision.record.mutable_tenant_revision()->set_ended_lease(id);
+  CompleteRevision(tenant, lease->keys.size(), slice, decision);
+  return decision;
+}
+
+WriteDecision DecideWrite(const MetadataImage& image, uint64_t generation, const WriteRules& rules,
+                          const v1::TenantWrite& write) {
+  if (write.has_member()) {
+    return DecideMember(image.tenants(), write.member());
+  }
+  const Tenant* tenant = image.tenants().Find(write.tenant_id());
+  if (const v1::TenantError error = CheckAccess(image.acls(), tenant, generation, write.principal(),
+                                                /*writes=*/true, write.password_version());
+      error != v1::TENANT_ERROR_NONE) {
+    return {error};
+  }
+  if (!IsPermitted(*tenant->users->Find(write.principal()), tenant->keyspace, write)) {
+    return {v1::TENANT_ERROR_DENIED};
+  }
+  switch (write.command_case()) {
+    case v1::TenantWrite::kTransaction:
+      return DecideTransaction(*tenant, write.transaction(), rules);
+    case v1::TenantWrite::kCompactRevision:
+      return DecideCompaction(*tenant, write.compact_revision());
+    case v1::TenantWrite::kGrant:
+      return DecideGrant(image.tenants(), *tenant, write.grant(), rules);
+    case v1::TenantWrite::kRevokeLease:
+      return DecideLeaseEnd(*tenant, write.revoke_lease(), rules.slice);
+    case v1::TenantWrite::kAuth:
+      return DecideAuthChange(image, *tenant, write);
+    default:
+      return {v1::TENANT_ERROR_DENIED};
+  }
+}
+
+}  // namespace kvorum::tenants
