@@ -79,7 +79,8 @@ endforeach()
 if(TARGET integration_test)
   add_custom_target(first_tier)
   add_dependencies(first_tier raft_unit_test raft_protocol_test raft_scenario_test storage_unit_test storage_test
-                   metadata_unit_test controller_test node_test integration_test locks_test store_driver node_driver)
+                   metadata_unit_test commands_unit_test shards_unit_test controller_test node_test
+                   integration_test locks_test store_driver node_driver)
   if(TARGET kvorum_tsan_grpc)
     add_dependencies(first_tier kvorum_tsan_grpc)
   endif()

@@ -144,8 +144,8 @@ run_part() {
     case $1 in
         # The steps of the part `release`.
         release-sanitizers)
-            TARGETS='first_tier tenants_unit_test kvorumd kvorumctl' tests/sanitizers.sh -- --tests-regex \
-                "$(tests/tools/tiers.py first)|^WritePipelineTest|^KeyValueTest|^(tenants_unit|etcd_differential|etcd_processes)_test$"
+            TARGETS='first_tier etcd_front_unit_test kvorumd kvorumctl' tests/sanitizers.sh -- --tests-regex \
+                "$(tests/tools/tiers.py first)|^WritePipelineTest|^KeyValueTest|^(etcd_front_unit|etcd_differential|etcd_processes)_test$"
             ;;
         release-pulsar) deploy/conda.sh tests/tools/run_ctest.py --test-dir build/conda "${ctest_options[@]}" --tests-regex '^pulsar_' ;;
         release-etcd) run_etcd build/conda/bin ;;

@@ -11,7 +11,7 @@
 #include "server/etcd/gateway/json_reader.h"
 #include "server/etcd/gateway/json_writer.h"
 #include "server/net/http/session.h"
-#include "tests/unit/gateway/test_service.h"
+#include "tests/unit/etcd/gateway/test_service.h"
 
 namespace kvorum::fuzz {
 

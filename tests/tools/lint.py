@@ -42,10 +42,10 @@ CPP_UNITS = (
     "server/rpc server/net server/security server/observability",
     "server/node server/publish server/raft server/runtime server/identity",
     "server/admin server/faults server/backup server/base storage", "server", "client deploy",
-    "tests/sim tests/protocol", "tests/unit/metadata tests/unit/controller tests/unit/shards tests/unit/tenants",
-    "tests/unit/node tests/unit/publish tests/unit/kafka tests/unit/take_over tests/unit/balance",
-    "tests/unit/client tests/unit/text tests/unit/tls tests/unit/health", "tests/unit/gateway tests/unit/etcd_snapshot",
-    "tests/unit",
+    "tests/sim tests/protocol", "tests/unit/metadata tests/unit/commands tests/unit/controller tests/unit/shards",
+    "tests/unit/kafka/kraft_files", "tests/unit/node tests/unit/publish tests/unit/kafka tests/unit/balance",
+    "tests/unit/client tests/unit/text tests/unit/tls tests/unit/health",
+    "tests/unit/etcd/gateway tests/unit/etcd_snapshot", "tests/unit",
     "tests/integration tests/locks tests/support tests/storage", "tests/bench tests/fuzz tests/kafka tests/store",
     "tests")
 MAX_FILE_LINES = 500

@@ -7,7 +7,7 @@
 #include "server/kafka/view/names.h"
 #include "server/metadata/configs/config_key_tables.h"
 #include "tests/kafka/codec/tool.h"
-#include "tests/unit/metadata/kafka_world.h"
+#include "tests/unit/commands/kafka_world.h"
 
 namespace kvorum::kafka {
 

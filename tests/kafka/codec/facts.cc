@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "absl/strings/escaping.h"
-#include "tests/unit/metadata/metadata_world.h"
+#include "tests/unit/commands/metadata_world.h"
 
 namespace kvorum::kafka {
 namespace {

@@ -7,7 +7,7 @@
 #include "server/metadata/record_codec.h"
 #include "tests/kafka/codec/facts.h"
 #include "tests/kafka/codec/tool.h"
-#include "tests/unit/metadata/random_kafka_commands.h"
+#include "tests/unit/commands/random_kafka_commands.h"
 
 namespace kvorum::kafka {
 namespace {

@@ -11,7 +11,7 @@
 #include "server/backup/backup_writer.h"
 #include "server/base/random.h"
 #include "server/metadata/image_text.h"
-#include "tests/unit/metadata/random_commands.h"
+#include "tests/unit/commands/random_commands.h"
 
 namespace kvorum::backup {
 namespace {

@@ -9,8 +9,8 @@
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/restored_image.h"
 #include "tests/support/requests.h"
+#include "tests/unit/commands/metadata_world.h"
 #include "tests/unit/controller/controller_fixture.h"
-#include "tests/unit/metadata/metadata_world.h"
 
 namespace kvorum::controller {
 namespace {

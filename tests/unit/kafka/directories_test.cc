@@ -12,9 +12,9 @@
 #include "server/metadata/image_writer.h"
 #include "server/metadata/metadata_level.h"
 #include "server/metadata/translation_hints.h"
+#include "tests/unit/commands/metadata_world.h"
+#include "tests/unit/commands/random_kafka_commands.h"
 #include "tests/unit/kafka/kafka_requests.h"
-#include "tests/unit/metadata/metadata_world.h"
-#include "tests/unit/metadata/random_kafka_commands.h"
 
 namespace kvorum {
 namespace {

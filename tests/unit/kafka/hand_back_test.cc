@@ -5,9 +5,9 @@
 #include <chrono>
 #include <string>
 
+#include "tests/unit/commands/metadata_world.h"
 #include "tests/unit/controller/controller_fixture.h"
 #include "tests/unit/kafka/kafka_requests.h"
-#include "tests/unit/metadata/metadata_world.h"
 
 namespace kvorum::controller {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "tests/unit/commands/metadata_world.h"
 #include "tests/unit/kafka/kafka_requests.h"
-#include "tests/unit/metadata/metadata_world.h"
 
 namespace kvorum {
 

@@ -6,9 +6,9 @@
 #include <memory>
 
 #include "server/metadata/restored_image.h"
+#include "tests/unit/commands/metadata_world.h"
 #include "tests/unit/controller/controller_fixture.h"
 #include "tests/unit/kafka/kafka_requests.h"
-#include "tests/unit/metadata/metadata_world.h"
 
 namespace kvorum::controller {
 namespace {

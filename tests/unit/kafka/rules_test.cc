@@ -5,8 +5,8 @@
 #include <string>
 
 #include "server/commands/topics/kafka_topics.h"
+#include "tests/unit/commands/metadata_world.h"
 #include "tests/unit/kafka/kafka_requests.h"
-#include "tests/unit/metadata/metadata_world.h"
 
 namespace kvorum {
 namespace {

@@ -8,7 +8,7 @@
 #include "server/metadata/image_text.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/record_codec.h"
-#include "tests/unit/metadata/metadata_world.h"
+#include "tests/unit/commands/metadata_world.h"
 
 namespace kvorum {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "tests/unit/metadata/metadata_world.h"
+#include "tests/unit/commands/metadata_world.h"
 
 namespace kvorum {
 namespace {

@@ -15,8 +15,8 @@
 #include "server/metadata/image_text.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/record_codec.h"
-#include "tests/unit/metadata/random_commands.h"
-#include "tests/unit/metadata/random_kafka_commands.h"
+#include "tests/unit/commands/random_commands.h"
+#include "tests/unit/commands/random_kafka_commands.h"
 
 namespace kvorum {
 namespace {

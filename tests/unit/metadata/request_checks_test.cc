@@ -3,7 +3,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "kvorum/v1/error.pb.h"
-#include "tests/unit/metadata/metadata_world.h"
+#include "tests/unit/commands/metadata_world.h"
 
 namespace kvorum {
 namespace {

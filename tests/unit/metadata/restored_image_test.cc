@@ -7,7 +7,7 @@
 #include "gtest/gtest.h"
 #include "server/commands/brokers/broker_fencing.h"
 #include "server/metadata/configs/config_keys.h"
-#include "tests/unit/metadata/random_commands.h"
+#include "tests/unit/commands/random_commands.h"
 
 namespace kvorum {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "client/metadata_cache.h"
 #include "server/metadata/record_codec.h"
-#include "tests/unit/metadata/random_commands.h"
+#include "tests/unit/commands/random_commands.h"
 
 namespace kvorum {
 namespace {

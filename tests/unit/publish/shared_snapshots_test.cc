@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "server/publish/snapshot_reader.h"
-#include "tests/unit/metadata/metadata_world.h"
+#include "tests/unit/commands/metadata_world.h"
 
 namespace kvorum::publish {
 namespace {

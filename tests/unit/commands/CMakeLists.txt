@@ -1,0 +1,1 @@
+kvorum_test(commands_unit_test LABEL unit DEPS kvorum_commands kvorum_client_headers)

@@ -1,0 +1,1 @@
+kvorum_test(etcd_front_unit_test LABEL unit DEPS kvorum_etcd_front kvorum_client_headers)

@@ -1,0 +1,1 @@
+kvorum_test(shards_unit_test LABEL unit DEPS kvorum_controller)

@@ -1,1 +1,0 @@
-kvorum_test(tenants_unit_test LABEL unit DEPS kvorum_etcd_front kvorum_controller kvorum_client_headers)
