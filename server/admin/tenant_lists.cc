@@ -22,7 +22,7 @@ JsonObject TenantJson(const tenants::Tenant& tenant) {
   return JsonObject()
       .String("name", settings.name())
       .String("state", v1::TenantState_Name(settings.state()))
-      .String("revision", std::to_string(keyspace.revision()))
+      .String("revision", std::to_string(keyspace.revision().value()))
       .Number("keyCount", static_cast<int64_t>(keyspace.keys().size()))
       .Number("sizeBytes", keyspace.bytes())
       .Number("maxSizeBytes", settings.max_bytes())
@@ -66,7 +66,7 @@ Inventory::Result DescribeTenantPage(const MetadataImage& image, std::string_vie
                            .Bool("onlyRoles", binding.only_roles())
                            .Bool("hasPassword", binding.has_password()));
   }
-  const int64_t compacted = tenant->keyspace.compacted();
+  const int64_t compacted = tenant->keyspace.compacted().value();
   return TenantJson(*tenant)
       .String("compactedRevision", compacted > 0 ? std::to_string(compacted) : "")
       .Objects("bindings", bindings);

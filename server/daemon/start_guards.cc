@@ -16,9 +16,9 @@ bool StoresCredentials(Storage& storage, const RecoveredState& state) {
   std::set<TenantId> with_credentials;
   const auto note = [&](const v1::MetadataRecord& record) {
     if (record.has_tenant() && HasCredential(record.tenant())) {
-      with_credentials.insert(record.tenant().id());
+      with_credentials.insert(TenantId(record.tenant().id()));
     } else if (record.has_tenant()) {
-      with_credentials.erase(record.tenant().id());
+      with_credentials.erase(TenantId(record.tenant().id()));
     }
   };
   // The node handles damaged data itself, and checks the credentials again once it has caught up.

@@ -39,7 +39,7 @@ void WriteForwarder::Submit(Now now, std::vector<ForwardedWrite> writes) {
       write.done(std::nullopt);
       continue;
     }
-    const TenantId tenant = write.write.tenant_id();
+    const TenantId tenant(write.write.tenant_id());
     const size_t bytes = write.write.ByteSizeLong();
     flows_[tenant].queued.push_back(
         {std::move(write), tenant, bytes, now.now + ForwardedWrite::kTimeout});

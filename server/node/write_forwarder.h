@@ -59,7 +59,7 @@ class WriteForwarder {
  private:
   struct Write {
     ForwardedWrite forwarded;  // `done` is null once it is settled
-    TenantId tenant = 0;
+    TenantId tenant = kNoTenant;
     size_t bytes = 0;
     TimePoint deadline;
   };
@@ -107,7 +107,7 @@ class WriteForwarder {
   const v1::EtcdMemberRecord member_;
   std::map<TenantId, Flow> flows_;    // ExpireQueued removes the idle ones
   std::map<int64_t, Batch> batches_;  // by number
-  TenantId last_served_ = 0;
+  TenantId last_served_{0};
   int64_t last_number_ = 0;
   TimePoint next_registration_;
   Now last_step_;

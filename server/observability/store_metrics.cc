@@ -29,7 +29,7 @@ void AddTenantMetrics(const TenantsImage& image, MetricSnapshot& page) {
       [](const Tenant& one) { return one.settings->max_history_bytes(); });
   add("kvorum_tenant_keys", [](const Tenant& one) { return one.keyspace.keys().size(); });
   add("kvorum_tenant_leases", [](const Tenant& one) { return one.keyspace.leases().size(); });
-  add("kvorum_tenant_revision", [](const Tenant& one) { return one.keyspace.revision(); });
+  add("kvorum_tenant_revision", [](const Tenant& one) { return one.keyspace.revision().value(); });
 }
 
 }  // namespace

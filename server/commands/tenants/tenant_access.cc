@@ -161,7 +161,7 @@ absl::Status CheckPrincipalsAreFree(const TenantsImage& image, const v1::TenantR
   for (const v1::TenantBinding& binding : record.bindings()) {
     const Tenant* other =
         IsClusterWide(record, binding) ? image.FindByPrincipal(binding.principal()) : nullptr;
-    if (other != nullptr && other->id() != record.id()) {
+    if (other != nullptr && other->id() != TenantId(record.id())) {
       return MakeError(ErrorReason::DUPLICATE_RESOURCE,
                        fmt::format("{} is bound to the tenant {}; unbind it there first",
                                    ShownText(binding.principal()), other->settings->name()));

@@ -22,7 +22,7 @@ bool AddsFirstCredential(const TenantsImage& image,
     if (!record.has_tenant() || !HasCredential(record.tenant())) {
       return false;
     }
-    const tenants::Tenant* before = image.Find(record.tenant().id());
+    const tenants::Tenant* before = image.Find(TenantId(record.tenant().id()));
     return before == nullptr || !HasCredential(*before->settings);
   });
 }

@@ -54,7 +54,7 @@ absl::Status CheckImportedLeases(const TenantsImage& image, const tenants::Tenan
       return InvalidRequest(fmt::format("the lease {:x} with a time to live of {} s is invalid",
                                         lease.lease_id(), lease.ttl_seconds()));
     }
-    added += tenant.keyspace.leases().Contains(lease.lease_id()) ? 0 : 1;
+    added += tenant.keyspace.leases().Contains(tenants::LeaseId(lease.lease_id())) ? 0 : 1;
   }
   if (std::cmp_greater(tenant.keyspace.leases().size() + added, tenant.settings->max_leases()) ||
       image.lease_count + added > tenants::kMaxLeasesOfCluster) {
@@ -71,7 +71,7 @@ absl::Status CheckImportedKeys(const v1::TenantRecord& settings, const tenants::
   int64_t bytes = keyspace.bytes();
   std::map<tenants::LeaseId, size_t> attached;
   for (const v1::TenantKey& key : content.keys()) {
-    const tenants::Lease* lease = keyspace.leases().Find(key.lease());
+    const tenants::Lease* lease = keyspace.leases().Find(tenants::LeaseId(key.lease()));
     if (key.key().empty() || key.version() < 1 || key.create_revision() < 1 ||
         key.mod_revision() < key.create_revision() ||
         key.mod_revision() > settings.import_revision() || key.version() > key.mod_revision() ||
@@ -84,8 +84,9 @@ absl::Status CheckImportedKeys(const v1::TenantRecord& settings, const tenants::
     bytes += static_cast<int64_t>(key.key().size() + key.value().size()) +
              tenants::KeyVersion::kOverheadBytes - (live == nullptr ? 0 : live->charged_bytes());
     if (limits_leases && lease != nullptr &&
-        (live == nullptr || live->fields().lease != key.lease()) &&
-        lease->keys.size() + ++attached[key.lease()] > tenants::kMaxChangesPerRecord) {
+        (live == nullptr || live->fields().lease != tenants::LeaseId(key.lease())) &&
+        lease->keys.size() + ++attached[tenants::LeaseId(key.lease())] >
+            tenants::kMaxChangesPerRecord) {
       return MakeError(ErrorReason::LIMIT_EXCEEDED,
                        fmt::format("the lease {:x} has more than {} keys", key.lease(),
                                    tenants::kMaxChangesPerRecord));
@@ -110,7 +111,7 @@ absl::StatusOr<v1::TenantContentRecord> LoadTenantImport(const CommandContext& c
   }
   KVORUM_RETURN_IF_ERROR(CheckImportedLeases(context.image.tenants(), tenant, content));
   v1::TenantContentRecord record;
-  record.set_tenant_id(tenant.id());
+  record.set_tenant_id(tenant.id().value());
   *record.mutable_leases() = content.leases();
   tenants::Keyspace with_leases = tenant.keyspace;
   with_leases.Load(record, context.next_offset);

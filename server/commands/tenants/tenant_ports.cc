@@ -69,14 +69,14 @@ const Tenant* FindOtherOnMainPort(const TenantsImage& image, TenantId id) {
 }
 
 absl::Status CheckMainPort(const MetadataImage& image, const v1::TenantRecord& record) {
-  const Tenant* before = image.tenants().Find(record.id());
+  const Tenant* before = image.tenants().Find(TenantId(record.id()));
   const bool is_anonymous = FindBinding(record, kAnonymous) != nullptr;
   // A mixture from level 11 keeps serving, and can be changed as long as it does not grow.
   if (before != nullptr && before->settings->port() == record.port() &&
       (!is_anonymous || before->FindBinding(kAnonymous) != nullptr)) {
     return absl::OkStatus();
   }
-  const Tenant* other = FindOtherOnMainPort(image.tenants(), record.id());
+  const Tenant* other = FindOtherOnMainPort(image.tenants(), TenantId(record.id()));
   if (other == nullptr || image.features().metadata_level() < kTenantIsolationLevel) {
     return absl::OkStatus();
   }
@@ -127,7 +127,7 @@ absl::Status SettlePort(const MetadataImage& image, const v1::TenantPort& reques
                         v1::TenantRecord& record) {
   if (record.port() > 0) {
     const Tenant* other = image.tenants().FindByPort(record.port());
-    return other == nullptr || other->id() == record.id()
+    return other == nullptr || other->id() == TenantId(record.id())
                ? absl::OkStatus()
                : MakeError(ErrorReason::DUPLICATE_RESOURCE,
                            fmt::format("the port {} belongs to the tenant {}; choose another",

@@ -23,13 +23,13 @@ bool HoldsFor(const Comparison& comparison, const KeyVersion::Fields& fields,
       order = fields.version <=> comparison.number();
       break;
     case Comparison::FIELD_CREATE_REVISION:
-      order = fields.create_revision <=> comparison.number();
+      order = fields.create_revision <=> Revision(comparison.number());
       break;
     case Comparison::FIELD_MOD_REVISION:
-      order = fields.mod_revision <=> comparison.number();
+      order = fields.mod_revision <=> Revision(comparison.number());
       break;
     case Comparison::FIELD_LEASE:
-      order = fields.lease <=> comparison.number();
+      order = fields.lease <=> LeaseId(comparison.number());
       break;
     case Comparison::FIELD_VALUE:
       order = value.compare(comparison.value()) <=> 0;
@@ -86,7 +86,7 @@ class TransactionPlanner {
       return {.error = error, .work = Work()};
     }
     decision_.work = Work();
-    decision_.outcome.set_revision(keyspace_.revision());
+    decision_.outcome.set_revision(keyspace_.revision().value());
     if (change_count_ > 0) {
       CompleteRevision(tenant_, change_count_, rules_.slice, decision_);
     }
@@ -124,7 +124,7 @@ class TransactionPlanner {
       } else if (operation.has_transaction()) {
         error = Run(operation.transaction());
       } else {
-        error = CheckRevision(keyspace_, operation.read_revision());
+        error = CheckRevision(keyspace_, Revision(operation.read_revision()));
       }
       if (error != v1::TENANT_ERROR_NONE) {
         return error;
@@ -152,7 +152,7 @@ class TransactionPlanner {
   }
 
   v1::TenantError Put(const v1::TenantTransaction::Put& put) {
-    if (put.lease() != 0 && !keyspace_.leases().Contains(put.lease())) {
+    if (put.lease() != 0 && !keyspace_.leases().Contains(LeaseId(put.lease()))) {
       return v1::TENANT_ERROR_LEASE_NOT_FOUND;
     }
     const std::string_view key = put.key();
@@ -164,12 +164,12 @@ class TransactionPlanner {
       return v1::TENANT_ERROR_KEY_NOT_FOUND;
     }
     const std::string_view value = put.keeps_value() ? live->value() : put.value();
-    const LeaseId lease = put.keeps_lease() ? live->fields().lease : put.lease();
+    const LeaseId lease = put.keeps_lease() ? live->fields().lease : LeaseId(put.lease());
     record_bytes_ += key.size() + value.size() + kOperationBytes;
     if (record_bytes_ > kMaxRecordBytes) {
       return v1::TENANT_ERROR_TOO_LARGE;
     }
-    if (lease != 0 && (live == nullptr || live->fields().lease != lease)) {
+    if (lease != kNoLease && (live == nullptr || live->fields().lease != lease)) {
       ++attached_[lease];
     }
     growth_ += static_cast<int64_t>(key.size() + value.size()) + KeyVersion::kOverheadBytes -
@@ -179,7 +179,7 @@ class TransactionPlanner {
     auto& operation = *decision_.record.mutable_tenant_revision()->add_operations();
     operation.mutable_key()->assign(key);
     operation.mutable_value()->assign(value);
-    operation.set_lease(lease);
+    operation.set_lease(lease.value());
     return v1::TENANT_ERROR_NONE;
   }
 

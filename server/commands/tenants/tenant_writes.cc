@@ -21,18 +21,18 @@ WriteDecision DecideCompaction(const Tenant& tenant, Revision revision) {
     return {v1::TENANT_ERROR_FUTURE_REVISION};
   }
   WriteDecision decision;
-  decision.outcome.set_revision(keyspace.revision());
+  decision.outcome.set_revision(keyspace.revision().value());
   v1::TenantCompactionRecord& record = *decision.record.mutable_tenant_compaction();
-  record.set_tenant_id(tenant.id());
-  record.set_compacted(revision);
-  record.set_trimmed(keyspace.trimmed());
+  record.set_tenant_id(tenant.id().value());
+  record.set_compacted(revision.value());
+  record.set_trimmed(keyspace.trimmed().value());
   return decision;
 }
 
 WriteDecision DecideGrant(const TenantsImage& image, const Tenant& tenant,
                           const v1::TenantLeaseRecord& grant, const WriteRules& rules) {
   const Keyspace::Leases& leases = tenant.keyspace.leases();
-  if (grant.lease_id() == 0 || leases.Contains(grant.lease_id())) {
+  if (grant.lease_id() == 0 || leases.Contains(LeaseId(grant.lease_id()))) {
     return {v1::TENANT_ERROR_LEASE_EXISTS};
   }
   if (!rules.has_disk || !rules.has_memory) {
@@ -43,9 +43,9 @@ WriteDecision DecideGrant(const TenantsImage& image, const Tenant& tenant,
     return {v1::TENANT_ERROR_TOO_MANY_LEASES};
   }
   WriteDecision decision;
-  decision.outcome.set_revision(tenant.keyspace.revision());
+  decision.outcome.set_revision(tenant.keyspace.revision().value());
   v1::TenantLeaseRecord& record = *decision.record.mutable_tenant_lease();
-  record.set_tenant_id(tenant.id());
+  record.set_tenant_id(tenant.id().value());
   record.set_lease_id(grant.lease_id());
   record.set_ttl_seconds(std::clamp(grant.ttl_seconds(), kMinLeaseSeconds, kMaxLeaseSeconds));
   return decision;
@@ -65,8 +65,8 @@ v1::TenantError CheckRevision(const Keyspace& keyspace, Revision revision) {
   if (revision > keyspace.revision()) {
     return v1::TENANT_ERROR_FUTURE_REVISION;
   }
-  return revision != 0 && revision < keyspace.compacted() ? v1::TENANT_ERROR_COMPACTED
-                                                          : v1::TENANT_ERROR_NONE;
+  return revision != kNoRevision && revision < keyspace.compacted() ? v1::TENANT_ERROR_COMPACTED
+                                                                    : v1::TENANT_ERROR_NONE;
 }
 
 int32_t SliceAtLevel(const MetadataImage& image, int32_t slice) {
@@ -75,9 +75,9 @@ int32_t SliceAtLevel(const MetadataImage& image, int32_t slice) {
 
 void CompleteRevision(const Tenant& tenant, size_t change_count, int32_t slice,
                       WriteDecision& decision) {
-  decision.outcome.set_revision(tenant.keyspace.revision() + (change_count > 0 ? 1 : 0));
+  decision.outcome.set_revision(tenant.keyspace.revision().value() + (change_count > 0 ? 1 : 0));
   v1::TenantRevisionRecord& record = *decision.record.mutable_tenant_revision();
-  record.set_tenant_id(tenant.id());
+  record.set_tenant_id(tenant.id().value());
   record.set_revision(decision.outcome.revision());
   record.set_change_count(static_cast<int32_t>(change_count));
   if (slice > 0 && change_count > 1) {
@@ -92,7 +92,7 @@ WriteDecision DecideLeaseEnd(const Tenant& tenant, LeaseId id, int32_t slice) {
     return {v1::TENANT_ERROR_LEASE_NOT_FOUND};
   }
   WriteDecision decision;
-  decision.record.mutable_tenant_revision()->set_ended_lease(id);
+  decision.record.mutable_tenant_revision()->set_ended_lease(id.value());
   CompleteRevision(tenant, lease->keys.size(), slice, decision);
   return decision;
 }
@@ -102,7 +102,7 @@ WriteDecision DecideWrite(const MetadataImage& image, uint64_t generation, const
   if (write.has_member()) {
     return DecideMember(image.tenants(), write.member());
   }
-  const Tenant* tenant = image.tenants().Find(write.tenant_id());
+  const Tenant* tenant = image.tenants().Find(TenantId(write.tenant_id()));
   if (const v1::TenantError error = CheckAccess(image.acls(), tenant, generation, write.principal(),
                                                 /*writes=*/true, write.password_version());
       error != v1::TENANT_ERROR_NONE) {
@@ -115,11 +115,11 @@ WriteDecision DecideWrite(const MetadataImage& image, uint64_t generation, const
     case v1::TenantWrite::kTransaction:
       return DecideTransaction(*tenant, write.transaction(), rules);
     case v1::TenantWrite::kCompactRevision:
-      return DecideCompaction(*tenant, write.compact_revision());
+      return DecideCompaction(*tenant, Revision(write.compact_revision()));
     case v1::TenantWrite::kGrant:
       return DecideGrant(image.tenants(), *tenant, write.grant(), rules);
     case v1::TenantWrite::kRevokeLease:
-      return DecideLeaseEnd(*tenant, write.revoke_lease(), rules.slice);
+      return DecideLeaseEnd(*tenant, LeaseId(write.revoke_lease()), rules.slice);
     case v1::TenantWrite::kAuth:
       return DecideAuthChange(image, *tenant, write);
     default:

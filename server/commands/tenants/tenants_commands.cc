@@ -104,8 +104,8 @@ v1::TenantInfo DescribeTenant(const TenantsImage& image, const v1::TenantRecord&
   if (detail != TenantDetail::kForList) {
     port.set_client_ca(settings.client_ca());
   }
-  info.set_revision(keyspace.revision());
-  info.set_compacted_revision(std::max<int64_t>(keyspace.compacted(), 0));
+  info.set_revision(keyspace.revision().value());
+  info.set_compacted_revision(std::max<int64_t>(keyspace.compacted().value(), 0));
   info.set_key_count(static_cast<int64_t>(keyspace.keys().size()));
   info.set_bytes(keyspace.bytes());
   info.set_history_bytes(keyspace.history_bytes());
@@ -148,7 +148,7 @@ absl::StatusOr<CommandResult<v1::CreateTenantResponse>> Execute(
   const TenantsImage& image = context.image.tenants();
   const tenants::Tenant empty{.settings = std::make_shared<v1::TenantRecord>()};
   v1::TenantRecord record = empty.ToRecord();
-  while (record.id() == 0 || image.by_id.Contains(record.id())) {
+  while (record.id() == 0 || image.by_id.Contains(TenantId(record.id()))) {
     record.set_id(context.random.Next());
   }
   while (record.secret().size() < kTenantSecretBytes) {

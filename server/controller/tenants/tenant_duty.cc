@@ -71,7 +71,7 @@ void TenantDuty::ExecuteBatch(Now now, const v1::ForwardWritesRequest& request, 
       .slice = tenants::SliceAtLevel(*plan_.latest(), config_.tenant_slice)};
   std::map<TenantId, std::vector<int>> by_tenant;
   for (int i = 0; i < request.writes_size(); ++i) {
-    by_tenant[request.writes(i).tenant_id()].push_back(i);
+    by_tenant[TenantId(request.writes(i).tenant_id())].push_back(i);
   }
   // Besides its changes, a slice of small writes has their records and their outcomes.
   const int64_t of_tenant = int64_t{config_.tenant_slice} * tenants::kWorkOfChange * 3 / 2;
@@ -91,7 +91,7 @@ void TenantDuty::ExecuteBatch(Now now, const v1::ForwardWritesRequest& request, 
 }
 
 bool TenantDuty::MustWait(Now now, const v1::TenantWrite& write) {
-  const tenants::Tenant* tenant = plan_.latest()->tenants().Find(write.tenant_id());
+  const tenants::Tenant* tenant = plan_.latest()->tenants().Find(TenantId(write.tenant_id()));
   if (tenant == nullptr || !tenant->Serves(generation_)) {
     return false;
   }
@@ -107,7 +107,7 @@ int64_t TenantDuty::ExecuteWrite(Now now, const v1::ForwardWritesRequest& reques
                                  tenants::WriteRules rules, v1::ForwardWritesResponse& response) {
   constexpr int64_t kWorkOfWrite = 4;
   const v1::TenantWrite& write = request.writes(index);
-  const tenants::Tenant* tenant = plan_.latest()->tenants().Find(write.tenant_id());
+  const tenants::Tenant* tenant = plan_.latest()->tenants().Find(TenantId(write.tenant_id()));
   rules.has_memory = tenant == nullptr || room_.MayGrow(*plan_.latest(), *tenant);
   tenants::WriteDecision decision =
       tenants::DecideWrite(*plan_.latest(), generation_, rules, write);
@@ -121,16 +121,16 @@ int64_t TenantDuty::ExecuteWrite(Now now, const v1::ForwardWritesRequest& reques
     return kWorkOfWrite + decision.work;
   }
   if (write.has_grant()) {
-    leases_.Extend(now.now, write.tenant_id(), write.grant().lease_id(),
+    leases_.Extend(now.now, TenantId(write.tenant_id()), tenants::LeaseId(write.grant().lease_id()),
                    decision.record.tenant_lease().ttl_seconds());
   } else if (write.has_revoke_lease()) {
-    leases_.Forget(write.tenant_id(), write.revoke_lease());
+    leases_.Forget(TenantId(write.tenant_id()), tenants::LeaseId(write.revoke_lease()));
   }
   std::vector<v1::MetadataRecord> records(2);
   records[0] = std::move(decision.record);
   records[1] = MakeTenantOutcomeRecord(std::move(decision.outcome));
   plan_.AppendBatch(now, std::move(records));
-  upkeep_.NoteWrite(now.now, write.tenant_id());
+  upkeep_.NoteWrite(now.now, TenantId(write.tenant_id()));
   return kWorkOfWrite + decision.work;
 }
 
@@ -156,11 +156,11 @@ void TenantDuty::BeforeAppend(Now now, const CommandRequest& /*command*/,
     return;
   }
   const v1::TenantRecord& record = records.front().tenant();
-  const tenants::Tenant* before = plan_.latest()->tenants().Find(record.id());
+  const tenants::Tenant* before = plan_.latest()->tenants().Find(TenantId(record.id()));
   if (before != nullptr && before->settings->state() == v1::TENANT_STATE_IMPORTING) {
-    leases_.Restart(record.id());
+    leases_.Restart(TenantId(record.id()));
   }
-  upkeep_.Note(now.now, record.id());
+  upkeep_.Note(now.now, TenantId(record.id()));
 }
 
 void TenantDuty::HandleTimer(Now now) {

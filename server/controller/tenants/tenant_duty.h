@@ -53,7 +53,7 @@ class TenantDuty final : public LeaderDuty {
  private:
   struct Sender {
     int64_t last_batch = 0;
-    TenantId last_tenant = 0;  // its next batch starts with the tenant after this one
+    TenantId last_tenant{0};  // its next batch starts with the tenant after this one
   };
 
   // Does nothing if the last update is recent. The node's other timers call it often enough.

@@ -32,20 +32,21 @@ void TenantLeases::Extend(TimePoint now, TenantId tenant, tenants::LeaseId lease
 v1::LeaseAnswer TenantLeases::Answer(TimePoint now, const v1::LeaseQuery& query,
                                      bool& is_committed) {
   const auto check_access = [&](const MetadataImage& image) {
-    return tenants::CheckAccess(image.acls(), image.tenants().Find(query.tenant_id()), generation_,
-                                query.principal(), query.renews(), query.password_version());
+    return tenants::CheckAccess(image.acls(), image.tenants().Find(TenantId(query.tenant_id())),
+                                generation_, query.principal(), query.renews(),
+                                query.password_version());
   };
-  const tenants::Tenant* tenant = plan_.latest()->tenants().Find(query.tenant_id());
+  const tenants::Tenant* tenant = plan_.latest()->tenants().Find(TenantId(query.tenant_id()));
   v1::LeaseAnswer answer;
   answer.set_error(check_access(*plan_.latest()));
   if (answer.error() == v1::TENANT_ERROR_NONE && query.renews() &&
       !tenants::CoversLease(tenant->users->Find(query.principal())->writes, tenant->keyspace,
-                            query.lease_id())) {
+                            tenants::LeaseId(query.lease_id()))) {
     answer.set_error(v1::TENANT_ERROR_DENIED);
   }
   const tenants::Lease* lease = nullptr;
   if (answer.error() == v1::TENANT_ERROR_NONE) {
-    lease = tenant->FindLiveLease(query.lease_id());
+    lease = tenant->FindLiveLease(tenants::LeaseId(query.lease_id()));
     answer.set_error(lease == nullptr ? v1::TENANT_ERROR_LEASE_NOT_FOUND : v1::TENANT_ERROR_NONE);
   }
   // The grant can be committed before the binding is, or before the end of its import.
@@ -54,13 +55,13 @@ v1::LeaseAnswer TenantLeases::Answer(TimePoint now, const v1::LeaseQuery& query,
   if (lease == nullptr) {
     return answer;
   }
-  bool extends = query.renews() || !expiries_.Contains({query.tenant_id(), query.lease_id()});
+  const Key key(query.tenant_id(), query.lease_id());
+  bool extends = query.renews() || !expiries_.Contains(key);
   KVORUM_MUTANT(TenantRenewalForgotten, extends = !query.renews() && extends);
   if (extends) {
-    Extend(now, query.tenant_id(), query.lease_id(), lease->ttl_seconds);
+    Extend(now, key.first, key.second, lease->ttl_seconds);
   }
-  const Duration remaining =
-      expiries_.Find({query.tenant_id(), query.lease_id()}).value_or(now) - now;
+  const Duration remaining = expiries_.Find(key).value_or(now) - now;
   answer.set_ttl_seconds(lease->ttl_seconds);
   answer.set_remaining_seconds(std::max<int64_t>(remaining / std::chrono::seconds(1), 0));
   return answer;

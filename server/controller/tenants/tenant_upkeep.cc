@@ -51,7 +51,8 @@ void TenantUpkeep::HandleTimer(Now now) {
       appended_end_ = plan_.latest()->provenance().end_offset;
       // The delay puts the tenant behind the others that are due.
       visits_.Set(*id, now.now + std::chrono::microseconds(1));
-    } else if (!ages.young.empty() || IsHeldUntilResume(*plan_.latest(), *tenant->settings, generation_)) {
+    } else if (!ages.young.empty() ||
+               IsHeldUntilResume(*plan_.latest(), *tenant->settings, generation_)) {
       visits_.Set(*id, now.now + kVisitInterval);
     }
   }
@@ -86,7 +87,7 @@ std::optional<v1::MetadataRecord> TenantUpkeep::Visit(Now now, const Tenant& ten
     *record.mutable_tenant_revision() = tenant.open->NextSlice(slice_);
     return record;
   }
-  return ages.old < 0 ? std::nullopt : Shorten(tenant, ages);
+  return ages.old < Revision(0) ? std::nullopt : Shorten(tenant, ages);
 }
 
 std::optional<v1::MetadataRecord> TenantUpkeep::Shorten(const Tenant& tenant, Ages& ages) const {
@@ -99,14 +100,14 @@ std::optional<v1::MetadataRecord> TenantUpkeep::Shorten(const Tenant& tenant, Ag
   v1::MetadataRecord record;
   v1::TenantCompactionRecord& bounds = *record.mutable_tenant_compaction() =
       Trim(keyspace, first_young, ages.is_cutting ? excess : 0);
-  bounds.set_tenant_id(tenant.id());
-  if (bounds.trimmed() > keyspace.trimmed() || bounds.max_drops() > 0) {
+  bounds.set_tenant_id(tenant.id().value());
+  if (Revision(bounds.trimmed()) > keyspace.trimmed() || bounds.max_drops() > 0) {
     return record;
   }
   // The newest revision cannot be compacted, and it may hold all the values that it has deleted.
   if (keyspace.history_bytes() > limit && ages.old == keyspace.revision()) {
     v1::TenantRecord& raised = *record.mutable_tenant() = tenant.ToRecord();
-    raised.set_revision(keyspace.revision() + 1);
+    raised.set_revision((keyspace.revision() + 1).value());
     raised.set_change("raise the revision to release deleted values");
     return record;
   }
@@ -117,7 +118,7 @@ v1::TenantCompactionRecord TenantUpkeep::Trim(const Keyspace& keyspace, Revision
                                               int64_t excess) const {
   const bool may_divide = tenants::SliceAtLevel(*plan_.latest(), slice_) > 0;
   Revision first_kept = first_young;
-  Revision last_dropped = -1;
+  Revision last_dropped{-1};
   bool is_divided = keyspace.is_trimming();
   int32_t drops = 0;
   int64_t work = 0;
@@ -141,9 +142,10 @@ v1::TenantCompactionRecord TenantUpkeep::Trim(const Keyspace& keyspace, Revision
     excess -= counts ? tenants::Change::kOverheadBytes + change.before.charged_bytes() : 0;
   }
   v1::TenantCompactionRecord bounds;
-  bounds.set_compacted(drops > 0 ? std::max(keyspace.compacted(), last_dropped + 1)
-                                 : keyspace.compacted());
-  bounds.set_trimmed(std::max(keyspace.trimmed(), std::min(first_kept, bounds.compacted())));
+  const Revision compacted =
+      drops > 0 ? std::max(keyspace.compacted(), last_dropped + 1) : keyspace.compacted();
+  bounds.set_compacted(compacted.value());
+  bounds.set_trimmed(std::max(keyspace.trimmed(), std::min(first_kept, compacted)).value());
   bounds.set_max_drops(is_divided ? drops : 0);
   return bounds;
 }
@@ -155,10 +157,10 @@ std::optional<v1::MetadataRecord> TenantUpkeep::Empty(const Tenant& tenant) cons
   }
   v1::MetadataRecord record;
   if (!tenant.keyspace.empty()) {
-    record.mutable_tenant_purge()->set_tenant_id(tenant.id());
+    record.mutable_tenant_purge()->set_tenant_id(tenant.id().value());
     record.mutable_tenant_purge()->set_count(slice_);
   } else if (state == v1::TENANT_STATE_DELETING) {
-    record.mutable_remove_tenant()->set_tenant_id(tenant.id());
+    record.mutable_remove_tenant()->set_tenant_id(tenant.id().value());
     record.mutable_remove_tenant()->set_name(tenant.settings->name());
   } else {
     *record.mutable_tenant() = tenant.ToRecord();

@@ -41,8 +41,8 @@ class TenantUpkeep {
  private:
   struct Ages {
     std::deque<std::pair<TimePoint, tenants::Revision>> young;  // when each was first seen
-    tenants::Revision old = -1;  // the last revision that is older than kTrimDelay
-    bool is_cutting = false;     // the history is on its way from the limit to 90% of it
+    tenants::Revision old{-1};  // the last revision that is older than kTrimDelay
+    bool is_cutting = false;    // the history is on its way from the limit to 90% of it
   };
 
   std::optional<v1::MetadataRecord> Visit(Now now, const tenants::Tenant& tenant, Ages& ages) const;

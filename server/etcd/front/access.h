@@ -16,7 +16,7 @@ namespace kvorum::etcd {
 
 // The caller of a call. A call that needs no login has the tenant 0, and no principal.
 struct Grant {
-  TenantId tenant = 0;
+  TenantId tenant = kNoTenant;
   std::string principal = {};
   uint64_t password_version = 0;  // of the password behind the call's token; 0 without a token
   uint64_t stream_version = 0;    // see tenants::User
@@ -61,7 +61,7 @@ class Access {
 
  private:
   struct KnownToken {
-    TenantId tenant = 0;
+    TenantId tenant = kNoTenant;
     std::string principal;
     uint64_t password_version = 0;
     int64_t expiry_s = 0;  // tokens of Kvorum 0.6 have one

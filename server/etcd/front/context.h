@@ -27,8 +27,8 @@ struct TenantCounters {
   int64_t calls = 0;
   int64_t refusals = 0;  // for a limit
   int64_t watches = 0;
-  int64_t cancelled_watches = 0;       // because they had fallen behind the history
-  tenants::LeaseId last_lease_id = 0;  // that this member has chosen
+  int64_t cancelled_watches = 0;      // because they had fallen behind the history
+  tenants::LeaseId last_lease_id{0};  // that this member has chosen
   // When some of its revisions were first seen, oldest first.
   std::deque<std::pair<TimePoint, tenants::Revision>> revision_times;
 };

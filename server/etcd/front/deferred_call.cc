@@ -106,7 +106,8 @@ class DeferredCall final : public FrontCall, private CallSink {
     SetDeadline(std::chrono::minutes(1));
     etcdserverpb::WatchResponse response;
     const tenants::Tenant* owner = context().access.OwnerOfPort(head_.port);
-    *response.mutable_header() = context().member.MakeHeader(owner == nullptr ? 0 : owner->id(), 0);
+    *response.mutable_header() = context().member.MakeHeader(
+        owner == nullptr ? kNoTenant : owner->id(), tenants::kNoRevision);
     response.set_watch_id(-1);
     response.set_created(true);
     response.set_canceled(true);

@@ -126,7 +126,7 @@ absl::Status FrontCall::ReviewAccess() {
 
 void FrontCall::Review(TimePoint now) {
   absl::Status status = context_.member.CheckAvailable(now, requires_leader_);
-  if (status.ok() && grant_.tenant != 0) {
+  if (status.ok() && grant_.tenant != kNoTenant) {
     status = ReviewAccess();
   }
   if (status.ok()) {
@@ -147,10 +147,10 @@ void FrontCall::Finish(const absl::Status& status) {
     return;
   }
   const std::shared_ptr<FrontCall> self = shared_from_this();
-  if (grant_.tenant != 0 && absl::IsResourceExhausted(status)) {
+  if (grant_.tenant != kNoTenant && absl::IsResourceExhausted(status)) {
     ++context_.counters[grant_.tenant].refusals;
   }
-  if (grant_.tenant != 0 && IsDenial(status)) {
+  if (grant_.tenant != kNoTenant && IsDenial(status)) {
     context_.access.LogDenial(grant_, method_, grant_.principal);
   }
   CallSink& sink = *sink_;
@@ -202,10 +202,10 @@ void FrontCall::WhenCurrent(std::function<void()> then) {
 void FrontCall::AskLease(tenants::LeaseId lease, bool renews,
                          std::function<void(const v1::LeaseAnswer&)> then) {
   v1::LeaseQuery query;
-  query.set_tenant_id(grant_.tenant);
+  query.set_tenant_id(grant_.tenant.value());
   query.set_principal(grant_.principal);
   query.set_password_version(grant_.password_version);
-  query.set_lease_id(lease);
+  query.set_lease_id(lease.value());
   query.set_renews(renews);
   context_.leases.Add({.is_cancelled = {shared_from_this(), &has_ended_},
                        .lease = std::move(query),
@@ -229,7 +229,7 @@ absl::Status FrontCall::ExplainRefusal(v1::TenantError error) const {
 absl::Status FrontCall::Write(v1::TenantWrite write,
                               std::function<void(const v1::TenantOutcome&)> then) {
   KVORUM_RETURN_IF_ERROR(context_.access.Check(grant_, /*writes=*/true));
-  write.set_tenant_id(grant_.tenant);
+  write.set_tenant_id(grant_.tenant.value());
   write.set_principal(grant_.principal);
   write.set_password_version(grant_.password_version);
   // The node loop may be the last to hold this flag, so it must not own the call.

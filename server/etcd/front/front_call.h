@@ -111,7 +111,8 @@ class FrontCall : public Call, public Task, public std::enable_shared_from_this<
   template <typename Response>
   absl::Status WriteAndReply(v1::TenantWrite write, Response response) {
     return Write(std::move(write), [this, response](const v1::TenantOutcome& outcome) mutable {
-      *response.mutable_header() = context_.member.MakeHeader(grant_.tenant, outcome.revision());
+      *response.mutable_header() =
+          context_.member.MakeHeader(grant_.tenant, tenants::Revision(outcome.revision()));
       Reply(response);
     });
   }

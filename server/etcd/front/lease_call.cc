@@ -48,7 +48,7 @@ class LeaseCall final : public ScanCall {
     }
     etcdserverpb::LeaseGrantResponse response;
     response.set_ttl(std::max(request.ttl(), tenants::kMinLeaseSeconds));
-    response.set_id(request.id() != 0 ? request.id() : ChooseId());
+    response.set_id(request.id() != 0 ? request.id() : ChooseId().value());
     v1::TenantWrite write;
     write.mutable_grant()->set_lease_id(response.id());
     write.mutable_grant()->set_ttl_seconds(response.ttl());
@@ -59,7 +59,7 @@ class LeaseCall final : public ScanCall {
   // etcd's tests expect. Each tenant has its own count, which shows nothing about the others.
   tenants::LeaseId ChooseId() {
     tenants::LeaseId& last = context().counters[grant().tenant].last_lease_id;
-    if (last == 0) {
+    if (last == tenants::kNoLease) {
       last = static_cast<tenants::LeaseId>(context().random.Next() >> 2U);
     }
     return ++last;
@@ -86,8 +86,10 @@ class LeaseCall final : public ScanCall {
     if (renewals_++ == 0) {
       SetDeadline();
     }
-    AskLease(request.id(), /*renews=*/true,
-             [this, id = request.id()](const v1::LeaseAnswer& answer) { OnRenewed(id, answer); });
+    AskLease(tenants::LeaseId(request.id()), /*renews=*/true,
+             [this, id = request.id()](const v1::LeaseAnswer& answer) {
+               OnRenewed(tenants::LeaseId(id), answer);
+             });
     return absl::OkStatus();
   }
 
@@ -106,7 +108,7 @@ class LeaseCall final : public ScanCall {
     }
     etcdserverpb::LeaseKeepAliveResponse response;
     *response.mutable_header() = CurrentHeader();
-    response.set_id(id);
+    response.set_id(id.value());
     response.set_ttl(answer.ttl_seconds());
     sink().Send(response.SerializeAsString());
     Charge({std::max<size_t>(--renewals_, 1), 0}).IgnoreError();
@@ -122,12 +124,13 @@ class LeaseCall final : public ScanCall {
   absl::Status Describe(std::string_view message) {
     KVORUM_RETURN_IF_ERROR(Parse(message, question_));
     SetDeadline();
-    AskLease(question_.id(), /*renews=*/false, [this](const v1::LeaseAnswer& answer) {
-      if (!FailIfRefused(answer)) {
-        answer_ = answer;
-        BeginResponse();
-      }
-    });
+    AskLease(tenants::LeaseId(question_.id()), /*renews=*/false,
+             [this](const v1::LeaseAnswer& answer) {
+               if (!FailIfRefused(answer)) {
+                 answer_ = answer;
+                 BeginResponse();
+               }
+             });
     return absl::OkStatus();
   }
 
@@ -140,12 +143,12 @@ class LeaseCall final : public ScanCall {
     }
     if (question_.keys()) {
       KVORUM_RETURN_IF_ERROR(CheckRead([this](const tenants::KeySet& keys) {
-        return tenants::CoversLease(keys, keyspace(), question_.id());
+        return tenants::CoversLease(keys, keyspace(), tenants::LeaseId(question_.id()));
       }));
     }
     // The lease can have ended since the leader answered.
     const tenants::Lease* lease = answer_.error() == v1::TENANT_ERROR_NONE
-                                      ? keyspace().leases().Find(question_.id())
+                                      ? keyspace().leases().Find(tenants::LeaseId(question_.id()))
                                       : nullptr;
     etcdserverpb::LeaseTimeToLiveResponse response;
     *response.mutable_header() = CurrentHeader();

@@ -47,7 +47,7 @@ class LeasesScan final : public Scan {
         return true;
       }
       std::string status;
-      wire::AppendNumber(etcdserverpb::LeaseStatus::kIDFieldNumber, next_->key, status);
+      wire::AppendNumber(etcdserverpb::LeaseStatus::kIDFieldNumber, next_->key.value(), status);
       wire::AppendBytes(etcdserverpb::LeaseLeasesResponse::kLeasesFieldNumber, status,
                         response.text());
     }

@@ -35,12 +35,12 @@ rpc::TxnRequest IfCreatedAt(const std::string& key, tenants::Revision revision) 
   rpc::Compare& compare = *txn.add_compare();
   compare.set_key(key);
   compare.set_target(rpc::Compare::CREATE);
-  compare.set_create_revision(revision);
+  compare.set_create_revision(revision.value());
   return txn;
 }
 
 rpc::TxnRequest PutIfCreatedAt(const v3electionpb::LeaderKey& own, const std::string& value) {
-  rpc::TxnRequest txn = IfCreatedAt(own.key(), own.rev());
+  rpc::TxnRequest txn = IfCreatedAt(own.key(), tenants::Revision(own.rev()));
   rpc::PutRequest& put = *txn.add_success()->mutable_request_put();
   put.set_key(own.key());
   put.set_value(value);
@@ -49,7 +49,7 @@ rpc::TxnRequest PutIfCreatedAt(const v3electionpb::LeaderKey& own, const std::st
 }
 
 rpc::TxnRequest DeleteIfCreatedAt(const v3electionpb::LeaderKey& own) {
-  rpc::TxnRequest txn = IfCreatedAt(own.key(), own.rev());
+  rpc::TxnRequest txn = IfCreatedAt(own.key(), tenants::Revision(own.rev()));
   txn.add_success()->mutable_request_delete_range()->set_key(own.key());
   return txn;
 }
@@ -69,7 +69,7 @@ rpc::TxnRequest Withdraw(const v3electionpb::LeaderKey& own, tenants::Revision w
   rpc::Compare& unchanged = *deletion.add_compare();
   unchanged.set_key(own.key());
   unchanged.set_target(rpc::Compare::MOD);
-  unchanged.set_mod_revision(written);
+  unchanged.set_mod_revision(written.value());
   return txn;
 }
 
@@ -86,7 +86,7 @@ class LockCall final : public FrontCall {
       KVORUM_RETURN_IF_ERROR(Parse(message, request));
       own_.set_name(request.name());
       value_ = method() == Method::kLock ? "" : request.value();
-      Contend(request.lease());
+      Contend(tenants::LeaseId(request.lease()));
     } else if (method() == Method::kLeader || method() == Method::kObserve) {
       v3electionpb::LeaderRequest request;
       KVORUM_RETURN_IF_ERROR(Parse(message, request));
@@ -109,8 +109,9 @@ class LockCall final : public FrontCall {
   // the client continues with the same key elsewhere.
   void OnEnded() override {
     CancelWatch();
-    if (written_ != 0 && was_cancelled() && !context().member.is_stopping) {
-      InnerCall::Start(context(), grant(), Method::kTxn, Withdraw(own_, std::exchange(written_, 0)),
+    if (written_ != tenants::kNoRevision && was_cancelled() && !context().member.is_stopping) {
+      InnerCall::Start(context(), grant(), Method::kTxn,
+                       Withdraw(own_, std::exchange(written_, tenants::kNoRevision)),
                        [](const auto&) {});
     }
   }
@@ -169,18 +170,19 @@ class LockCall final : public FrontCall {
   // --- Lock and Campaign ---
 
   void Contend(tenants::LeaseId lease) {
-    if (lease != 0) {
+    if (lease != tenants::kNoLease) {
       WriteOwnKey(lease);
       return;
     }
     rpc::LeaseGrantRequest request;
     request.set_ttl(kDefaultLeaseSeconds);
-    Ask<rpc::LeaseGrantResponse>(Method::kLeaseGrant, request,
-                                 [this](const auto& granted) { WriteOwnKey(granted.id()); });
+    Ask<rpc::LeaseGrantResponse>(Method::kLeaseGrant, request, [this](const auto& granted) {
+      WriteOwnKey(tenants::LeaseId(granted.id()));
+    });
   }
 
   void WriteOwnKey(tenants::LeaseId lease) {
-    own_.set_lease(lease);
+    own_.set_lease(lease.value());
     own_.set_key(fmt::format("{}/{:x}", own_.name(), lease));
     rpc::TxnRequest txn = PutIfCreatedAt(own_, value_);
     txn.add_failure()->mutable_request_range()->set_key(own_.key());
@@ -193,7 +195,7 @@ class LockCall final : public FrontCall {
         done.succeeded() ? nullptr : &done.responses(0).response_range().kvs(0);
     header_ = done.header();
     own_.set_rev(existing == nullptr ? header_.revision() : existing->create_revision());
-    written_ = existing == nullptr ? header_.revision() : 0;
+    written_ = tenants::Revision(existing == nullptr ? header_.revision() : 0);
     if (has_ended()) {
       OnEnded();
     } else if (existing != nullptr && method() == Method::kCampaign &&
@@ -208,7 +210,7 @@ class LockCall final : public FrontCall {
     Ask<rpc::TxnResponse>(
         Method::kTxn, PutIfCreatedAt(own_, value_),
         [this](const rpc::TxnResponse& done) {
-          written_ = done.succeeded() ? done.header().revision() : 0;
+          written_ = tenants::Revision(done.succeeded() ? done.header().revision() : 0);
           has_ended() ? OnEnded() : AwaitOlderKeys();
         },
         /*outlives_call=*/true);
@@ -216,7 +218,7 @@ class LockCall final : public FrontCall {
 
   // Waits for the next older key to go, so that a release wakes only one contender.
   void AwaitOlderKeys() {
-    rpc::TxnRequest txn = IfCreatedAt(own_.key(), own_.rev());
+    rpc::TxnRequest txn = IfCreatedAt(own_.key(), tenants::Revision(own_.rev()));
     rpc::RangeRequest& older = *txn.add_success()->mutable_request_range() =
         FirstContender(own_.name(), rpc::RangeRequest::DESCEND);
     older.set_max_create_revision(own_.rev() - 1);
@@ -226,10 +228,10 @@ class LockCall final : public FrontCall {
         Finish(ToStatus(Error::kLockSessionExpired));
       } else if (const auto& found = read.responses(0).response_range(); found.kvs().empty()) {
         Win(read.header());
-      } else if (written_ == 0) {
+      } else if (written_ == tenants::kNoRevision) {
         RewriteOwnKey();
       } else {
-        AwaitDeletion(found.kvs(0).key(), read.header().revision() + 1);
+        AwaitDeletion(found.kvs(0).key(), tenants::Revision(read.header().revision() + 1));
       }
     });
   }
@@ -237,7 +239,7 @@ class LockCall final : public FrontCall {
   void AwaitDeletion(const std::string& key, tenants::Revision from) {
     rpc::WatchRequest request;
     request.mutable_create_request()->set_key(key);
-    request.mutable_create_request()->set_start_revision(from);
+    request.mutable_create_request()->set_start_revision(from.value());
     request.mutable_create_request()->add_filters(rpc::WatchCreateRequest::NOPUT);
     watch_ = Ask<rpc::WatchResponse>(Method::kWatch, request, [this](const auto& response) {
       if (!FailIfRefused(response) && (response.canceled() || response.events_size() > 0)) {
@@ -274,28 +276,28 @@ class LockCall final : public FrontCall {
         Finish(found.kvs().empty() ? ToStatus(Error::kElectionNoLeader) : absl::OkStatus());
         return;
       }
-      ObserveAfter(found.header().revision());
+      ObserveAfter(tenants::Revision(found.header().revision()));
     });
   }
 
   // Waits until the client has read the earlier leaders. The history has those that follow.
   void ObserveAfter(tenants::Revision revision) {
-    observed_ = sink().IsWritable() ? 0 : revision;
-    if (observed_ != 0) {
+    observed_ = sink().IsWritable() ? tenants::kNoRevision : revision;
+    if (observed_ != tenants::kNoRevision) {
       return;
     }
     const rpc::RangeRequest range = FirstContender(own_.name(), rpc::RangeRequest::ASCEND);
     rpc::WatchRequest request;
     request.mutable_create_request()->set_key(range.key());
     request.mutable_create_request()->set_range_end(range.range_end());
-    request.mutable_create_request()->set_start_revision(revision + 1);
+    request.mutable_create_request()->set_start_revision((revision + 1).value());
     request.mutable_create_request()->set_fragment(true);
     watch_ = Ask<rpc::WatchResponse>(Method::kWatch, request,
                                      [this](const auto& response) { Observe(response); });
   }
 
   void Step(int64_t& /*budget*/) override {
-    if (!has_ended() && observed_ != 0) {
+    if (!has_ended() && observed_ != tenants::kNoRevision) {
       ObserveAfter(observed_);
     }
   }
@@ -321,7 +323,7 @@ class LockCall final : public FrontCall {
       FindLeader();
     } else if (!response.events().empty() && !response.fragment() && !sink().IsWritable()) {
       CancelWatch();
-      ObserveAfter(response.header().revision());
+      ObserveAfter(tenants::Revision(response.header().revision()));
     }
   }
 
@@ -351,8 +353,8 @@ class LockCall final : public FrontCall {
   rpc::ResponseHeader header_;  // of the transaction that wrote or found the own key
   std::string leader_key_;
   std::shared_ptr<InnerCall> watch_;
-  tenants::Revision written_ = 0;   // at which this call has last put its key, or 0
-  tenants::Revision observed_ = 0;  // at which Observe has paused for its client, or 0
+  tenants::Revision written_{0};   // at which this call has last put its key, if any
+  tenants::Revision observed_{0};  // at which Observe has paused for its client, if any
 };
 
 }  // namespace

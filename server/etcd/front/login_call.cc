@@ -50,7 +50,7 @@ class LoginCall final : public FrontCall {
       stored = user->binding->password();
     }
     HashPassword(
-        found == nullptr ? 0 : found->id(),
+        found == nullptr ? kNoTenant : found->id(),
         [stored, password = request_.password()](PasswordVerifier& verifier) {
           return verifier.Verify(stored, password);
         },

@@ -48,11 +48,12 @@ class MaintenanceCall final : public FrontCall {
 
   // A caller without a login learns no revision.
   etcdserverpb::ResponseHeader Header() const {
-    if (grant().tenant != 0) {
+    if (grant().tenant != kNoTenant) {
       return CurrentHeader();
     }
     const tenants::Tenant* owner = context().access.OwnerOfPort(grant().port);
-    return context().member.MakeHeader(owner == nullptr ? 0 : owner->id(), 0);
+    return context().member.MakeHeader(owner == nullptr ? kNoTenant : owner->id(),
+                                       tenants::kNoRevision);
   }
 
   template <typename Response>
@@ -125,7 +126,7 @@ class MaintenanceCall final : public FrontCall {
     response.set_storageversion(kServedVersion);
     // etcd's database is never empty, and clients' tests rely on that.
     response.set_dbsize(1);
-    if (grant().tenant != 0) {
+    if (grant().tenant != kNoTenant) {
       const v1::TenantRecord& settings = *tenant().settings;
       response.set_dbsize(std::max<int64_t>(keyspace().bytes() + keyspace().history_bytes(), 1));
       response.set_dbsizequota(settings.max_bytes() + settings.max_history_bytes());

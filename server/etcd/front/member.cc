@@ -45,9 +45,9 @@ absl::Status Member::CheckAvailable(TimePoint now, bool requires_leader) const {
 etcdserverpb::ResponseHeader Member::MakeHeader(TenantId tenant, tenants::Revision revision) const {
   etcdserverpb::ResponseHeader header;
   // With the generation in it, a client forgets the terms that it has seen before a restore.
-  header.set_cluster_id(tenants::HashNumbers({tenant, config.generation}));
+  header.set_cluster_id(tenants::HashNumbers({tenant.value(), config.generation}));
   header.set_member_id(MemberIdOf(config.node_id));
-  header.set_revision(revision);
+  header.set_revision(revision.value());
   header.set_raft_term(std::max(leader.epoch, view.provenance.last_epoch).value());
   return header;
 }

@@ -9,7 +9,8 @@ namespace kvorum::etcd {
 
 void PendingWrites::Add(v1::TenantWrite write, std::shared_ptr<const OneWayFlag> is_cancelled,
                         Done done) {
-  waiting_.emplace_hint(waiting_.end(), ++last_id_, Write{write.tenant_id(), std::move(done)});
+  waiting_.emplace_hint(waiting_.end(), ++last_id_,
+                        Write{TenantId(write.tenant_id()), std::move(done)});
   unsent_.push_back({last_id_, std::move(write), std::move(is_cancelled)});
 }
 
@@ -40,13 +41,14 @@ void PendingWrites::OnImage(const TenantsImage& image) {
 
 void PendingWrites::PassOnOrHold(Write write, const TenantsImage& image) {
   const tenants::Tenant* tenant = image.Find(write.tenant);
-  const tenants::Revision revision = write.result.outcome().revision();
+  const tenants::Revision revision(write.result.outcome().revision());
   KVORUM_MUTANT(AnswersAtOpening, return write.done(std::move(write.result)));
   if (tenant != nullptr && tenant->open.has_value() &&
-      tenant->open->record->revision() == revision) {
+      tenants::Revision(tenant->open->record->revision()) == revision) {
     held_.push_back(std::move(write));
-  } else if (revision > 0 && (tenant == nullptr || tenant->keyspace.revision() < revision ||
-                              tenant->keyspace.trimmed() > revision)) {
+  } else if (revision > tenants::kNoRevision &&
+             (tenant == nullptr || tenant->keyspace.revision() < revision ||
+              tenant->keyspace.trimmed() > revision)) {
     // A deletion of the tenant or an import may have dropped the revision while it was open.
     write.done(std::nullopt);
   } else {

@@ -31,7 +31,7 @@ class PendingWrites {
 
  private:
   struct Write {
-    TenantId tenant = 0;
+    TenantId tenant = kNoTenant;
     Done done;
     v1::TenantWriteResult result = {};
   };

@@ -69,7 +69,8 @@ class RangeCall final : public ScanCall {
 
   absl::StatusOr<std::unique_ptr<Scan>> MakeScan(int64_t& /*budget*/) override {
     const tenants::Revision newest = keyspace().revision();
-    const tenants::Revision read = request_.revision() > 0 ? request_.revision() : newest;
+    const tenants::Revision read =
+        request_.revision() > 0 ? tenants::Revision(request_.revision()) : newest;
     KVORUM_RETURN_IF_ERROR(CheckRead(tenants::KeyRange{request_.key(), request_.range_end()}));
     KVORUM_RETURN_IF_ERROR(ToStatus(tenants::CheckRevision(keyspace(), read)));
     auto scan = std::make_unique<RangeReply>(request_, read);

@@ -129,8 +129,9 @@ void RangeScan::Correct(const tenants::Keyspace& keyspace, int64_t& budget) {
 
 bool RangeScan::Passes(const tenants::KeyVersion& version) const {
   const tenants::KeyVersion::Fields& fields = version.fields();
-  return IsWithin(fields.mod_revision, options_.min_mod_revision(), options_.max_mod_revision()) &&
-         IsWithin(fields.create_revision, options_.min_create_revision(),
+  return IsWithin(fields.mod_revision.value(), options_.min_mod_revision(),
+                  options_.max_mod_revision()) &&
+         IsWithin(fields.create_revision.value(), options_.min_create_revision(),
                   options_.max_create_revision());
 }
 

@@ -2,7 +2,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <limits>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -29,7 +28,7 @@ class Scan {
   std::optional<Error> refusal;  // if Step sets it, the call fails with it
   // The earliest place that it reads. The call fails if the history is trimmed beyond that, so
   // that a slow client cannot keep versions alive.
-  tenants::Place first_place{std::numeric_limits<tenants::Revision>::max(), 0};
+  tenants::Place first_place{tenants::kMaxRevision, 0};
   Error error_if_trimmed = Error::kTimeout;
   Error error_if_too_large = Error::kTooManyRequests;
 };

@@ -36,7 +36,7 @@ class Scheduler {
  private:
   const int64_t slice_;
   std::map<TenantId, std::deque<std::shared_ptr<Task>>> queues_;  // without empty ones
-  TenantId last_ = 0;
+  TenantId last_{0};
 };
 
 }  // namespace kvorum::etcd

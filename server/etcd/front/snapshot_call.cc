@@ -61,7 +61,7 @@ class SnapshotCall final : public FrontCall {
       content_.DropHistory();
       next_key_ = content_.keys().begin();
       next_lease_ = content_.leases().begin();
-      writer_ = std::make_unique<etcd_snapshot::Writer>(content_.revision());
+      writer_ = std::make_unique<etcd_snapshot::Writer>(content_.revision().value());
       Schedule();
     });
     ClearDeadline();
@@ -74,13 +74,14 @@ class SnapshotCall final : public FrontCall {
   // Returns true once the layout of the file is complete.
   bool Prepare(int64_t& budget) {
     for (; budget > 0 && next_lease_ != content_.leases().end(); ++next_lease_, --budget) {
-      writer_->Add(etcd_snapshot::Lease{next_lease_->key, next_lease_->value.ttl_seconds});
+      writer_->Add(etcd_snapshot::Lease{next_lease_->key.value(), next_lease_->value.ttl_seconds});
     }
     for (; budget > 0 && next_key_ != content_.keys().end(); ++next_key_, --budget) {
       const tenants::KeyVersion& version = next_key_->value;
       const tenants::KeyVersion::Fields& fields = version.fields();
-      writer_->Add(etcd_snapshot::Key{version.key(), version.value(), fields.create_revision,
-                                      fields.mod_revision, fields.version, fields.lease});
+      writer_->Add(etcd_snapshot::Key{version.key(), version.value(),
+                                      fields.create_revision.value(), fields.mod_revision.value(),
+                                      fields.version, fields.lease.value()});
     }
     if (!is_prepared_ && budget > 0) {
       is_prepared_ = writer_->Prepare(static_cast<size_t>(budget / kUnitsPerItem + 1));

@@ -73,7 +73,8 @@ class TxnCall final : public ScanCall {
       outcome_ = std::move(decision.outcome);
     }
     auto scan = std::make_unique<TxnResponse>(txn_, outcome_, method() != Method::kTxn);
-    context().member.AppendHeader(grant().tenant, outcome_.revision(), scan->response.text());
+    context().member.AppendHeader(grant().tenant, tenants::Revision(outcome_.revision()),
+                                  scan->response.text());
     if (!read_.has_value()) {
       // After a write, an error must not suggest that nothing was executed.
       scan->error_if_too_large = Error::kTimeout;

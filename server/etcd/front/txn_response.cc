@@ -14,13 +14,13 @@ TxnResponse::TxnResponse(const pb::TxnRequest& txn, v1::TenantOutcome outcome,
     : txn_(txn), outcome_(std::move(outcome)), is_one_operation_(is_one_operation) {
   std::vector<Read> reads;
   ListReads(txn, reads);
-  before_ = outcome_.revision() - (changes_ > 0 ? 1 : 0);
+  before_ = tenants::Revision(outcome_.revision() - (changes_ > 0 ? 1 : 0));
   scans_.reserve(reads.size());
   for (const Read& read : reads) {
-    const tenants::Revision wanted = read.options->revision();
-    scans_.emplace_back(
-        *read.options, read.range,
-        wanted > 0 ? tenants::Place::After(wanted) : tenants::Place{before_ + 1, read.index});
+    const tenants::Revision wanted(read.options->revision());
+    scans_.emplace_back(*read.options, read.range,
+                        wanted > tenants::kNoRevision ? tenants::Place::After(wanted)
+                                                      : tenants::Place{before_ + 1, read.index});
     first_place = std::min(first_place, scans_.back().place());
   }
   next_step_ = 0;
@@ -87,8 +87,8 @@ void TxnResponse::AppendBranch(const pb::TxnRequest& txn, ResponseParts& out) {
     // An inner header has only the revision so far, and that of a nested transaction is empty.
     std::string header;
     if (!operation.has_request_txn()) {
-      wire::AppendNumber(pb::ResponseHeader::kRevisionFieldNumber, before_ + (changes_ > 0 ? 1 : 0),
-                         header);
+      wire::AppendNumber(pb::ResponseHeader::kRevisionFieldNumber,
+                         before_.value() + (changes_ > 0 ? 1 : 0), header);
     }
     std::string header_field;
     wire::AppendBytes(1, header, header_field);

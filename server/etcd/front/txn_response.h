@@ -42,7 +42,7 @@ class TxnResponse final : public Scan {
   const etcdserverpb::TxnRequest& txn_;
   const v1::TenantOutcome outcome_;
   const bool is_one_operation_;
-  tenants::Revision before_ = 0;  // the revision before the transaction
+  tenants::Revision before_{0};  // the revision before the transaction
   std::vector<RangeScan> scans_;
   size_t scanned_ = 0;
   size_t scanned_bytes_ = 0;  // that the complete scans hold

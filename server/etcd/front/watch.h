@@ -14,7 +14,7 @@ struct Watch {
   uint64_t serial = 0;  // unique on this member
   std::string key;
   std::string range_end;
-  tenants::Revision start = 0;  // as requested
+  tenants::Revision start{0};  // as requested
   // The first change that has not been examined. It is not kept up while the watch is idle.
   tenants::Place cursor = {};
   bool sends_puts = true;

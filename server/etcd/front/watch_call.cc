@@ -74,7 +74,7 @@ class WatchCall final : public FrontCall {
  private:
   static constexpr Duration kProgressInterval = std::chrono::seconds(5);
   // A watch that starts further ahead comes from a history that a restore has discarded.
-  static constexpr tenants::Revision kMaxLead = 1'000'000'000;
+  static constexpr int64_t kMaxLead = 1'000'000'000;
   static constexpr int64_t kNoWatch = -1;
   static constexpr size_t kBytesPerWatch = 256;
   static constexpr size_t kBytesPerRequest = 64;
@@ -161,7 +161,7 @@ class WatchCall final : public FrontCall {
                 .serial = ++context().last_serial,
                 .key = request.key().empty() ? std::string(1, '\0') : request.key(),
                 .range_end = request.range_end(),
-                .start = request.start_revision(),
+                .start = tenants::Revision(request.start_revision()),
                 .sends_puts = std::ranges::count(request.filters(), Request::NOPUT) == 0,
                 .sends_deletions = std::ranges::count(request.filters(), Request::NODELETE) == 0,
                 .with_previous = request.prev_kv(),
@@ -170,7 +170,8 @@ class WatchCall final : public FrontCall {
                 .on_marked = [this](Watch& marked) { Enqueue(marked); }};
     etcdserverpb::WatchResponse response = ResponseFor(kNoWatch);
     response.set_created(true);
-    if (const absl::Status denial = CheckRead(watch.range()); !denial.ok() && watch.start >= 0) {
+    if (const absl::Status denial = CheckRead(watch.range());
+        !denial.ok() && watch.start >= tenants::kNoRevision) {
       context().access.LogDenial(grant(), method(), grant().principal);
       response.set_canceled(true);
       response.set_cancel_reason(CancelReasonOf(denial));
@@ -201,7 +202,7 @@ class WatchCall final : public FrontCall {
 
   void Begin(Watch& watch) {
     const tenants::Revision revision = keyspace().revision();
-    watch.cursor = {watch.start == 0 ? revision + 1 : watch.start, 0};
+    watch.cursor = {watch.start == tenants::kNoRevision ? revision + 1 : watch.start, 0};
     starts_.insert(watch.start);
     if (watch.cursor.revision - revision > kMaxLead ||
         watch.cursor.revision < keyspace().compacted()) {
@@ -252,7 +253,7 @@ class WatchCall final : public FrontCall {
     response.mutable_header()->clear_revision();
     response.set_canceled(true);
     // Clients recognize a compaction only by a positive revision.
-    response.set_compact_revision(std::max<tenants::Revision>(keyspace().compacted(), 1));
+    response.set_compact_revision(std::max<int64_t>(keyspace().compacted().value(), 1));
     Answer(response);
   }
 

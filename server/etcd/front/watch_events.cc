@@ -84,8 +84,8 @@ bool WatchEvents::IsFull(tenants::Revision revision, size_t bytes) const {
   if (watch_.may_fragment && size_ + bytes >= fragment_bytes_) {
     return true;
   }
-  return revision != last_ &&
-         (continued_ != 0 || revisions_ >= kRevisionsPerResponse || size_ >= kBytesPerResponse);
+  return revision != last_ && (continued_ != tenants::kNoRevision ||
+                               revisions_ >= kRevisionsPerResponse || size_ >= kBytesPerResponse);
 }
 
 bool WatchEvents::Measure(const tenants::Keyspace& keyspace, int64_t& budget) {

@@ -16,7 +16,8 @@ namespace kvorum::etcd {
 class WatchEvents {
  public:
   // `watch` must outlive this object. `continued` is the revision of the preceding fragment, or 0.
-  WatchEvents(const Watch& watch, size_t fragment_bytes, tenants::Revision continued = 0);
+  WatchEvents(const Watch& watch, size_t fragment_bytes,
+              tenants::Revision continued = tenants::kNoRevision);
 
   // Returns true if the history still has all that the next step needs.
   bool CanRead(const tenants::Keyspace& keyspace) const;
@@ -29,7 +30,7 @@ class WatchEvents {
   bool is_fragment() const { return is_fragment_; }
   // Returns the last revision that the response covers.
   tenants::Revision revision() const {
-    return continued_ != 0 || is_fragment_ ? last_ : end_.revision - 1;
+    return continued_ != tenants::kNoRevision || is_fragment_ ? last_ : end_.revision - 1;
   }
   // Returns the encoded size of the events that have not been taken.
   size_t size() const { return size_; }

@@ -194,7 +194,7 @@ class WatchIndex::OfTenant final : public Task, public std::enable_shared_from_t
   Scheduler& scheduler_;
   Watches watches_;
   std::map<std::pair<int, size_t>, size_t> prefix_lengths_;  // the number of watches, by kinds too
-  tenants::Revision revision_ = 0;                           // of the newest image
+  tenants::Revision revision_{0};                            // of the newest image
   tenants::Keyspace::Changes changes_;                       // of it; empty once all are examined
   tenants::Place next_;                                      // the first change to examine
   Position at_;

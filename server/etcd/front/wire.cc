@@ -17,10 +17,10 @@ size_t SizeOfNumber(int64_t number) {
 
 size_t SizeOfKeyFields(const tenants::KeyVersion& version, Detail detail) {
   const tenants::KeyVersion::Fields& fields = version.fields();
-  return SizeOfBytes(version.key().size()) + SizeOfNumber(fields.create_revision) +
-         SizeOfNumber(fields.mod_revision) + SizeOfNumber(fields.version) +
+  return SizeOfBytes(version.key().size()) + SizeOfNumber(fields.create_revision.value()) +
+         SizeOfNumber(fields.mod_revision.value()) + SizeOfNumber(fields.version) +
          (detail == Detail::kAll ? SizeOfBytes(version.value().size()) : 0) +
-         SizeOfNumber(fields.lease);
+         SizeOfNumber(fields.lease.value());
 }
 
 }  // namespace
@@ -37,19 +37,19 @@ void AppendKey(int field, const tenants::KeyVersion& version, Detail detail, std
   const tenants::KeyVersion::Fields& fields = version.fields();
   AppendLength(field, SizeOfKeyFields(version, detail), out);
   AppendBytes(KeyValue::kKeyFieldNumber, version.key(), out);
-  AppendNumber(KeyValue::kCreateRevisionFieldNumber, fields.create_revision, out);
-  AppendNumber(KeyValue::kModRevisionFieldNumber, fields.mod_revision, out);
+  AppendNumber(KeyValue::kCreateRevisionFieldNumber, fields.create_revision.value(), out);
+  AppendNumber(KeyValue::kModRevisionFieldNumber, fields.mod_revision.value(), out);
   AppendNumber(KeyValue::kVersionFieldNumber, fields.version, out);
   if (detail == Detail::kAll && !version.value().empty()) {
     AppendBytes(KeyValue::kValueFieldNumber, version.value(), out);
   }
-  AppendNumber(KeyValue::kLeaseFieldNumber, fields.lease, out);
+  AppendNumber(KeyValue::kLeaseFieldNumber, fields.lease.value(), out);
 }
 
 namespace {
 
 size_t SizeOfDeletedKey(tenants::Revision revision, const tenants::Change& change) {
-  return SizeOfBytes(change.key().size()) + SizeOfNumber(revision);
+  return SizeOfBytes(change.key().size()) + SizeOfNumber(revision.value());
 }
 
 size_t SizeOfEventFields(tenants::Revision revision, const tenants::Change& change,
@@ -76,7 +76,7 @@ void AppendEvent(tenants::Revision revision, const tenants::Change& change, bool
     AppendNumber(Event::kTypeFieldNumber, Event::DELETE, out);
     AppendLength(Event::kKvFieldNumber, SizeOfDeletedKey(revision, change), out);
     AppendBytes(KeyValue::kKeyFieldNumber, change.key(), out);
-    AppendNumber(KeyValue::kModRevisionFieldNumber, revision, out);
+    AppendNumber(KeyValue::kModRevisionFieldNumber, revision.value(), out);
   }
   if (with_previous && change.before) {
     AppendKey(Event::kPrevKvFieldNumber, change.before, Detail::kAll, out);

@@ -23,25 +23,26 @@ KeyVersion::KeyVersion(std::string_view key, std::string_view value, const Field
     : bytes_(sizeof(Head) + key.size() + value.size()) {
   char* data = bytes_.mutable_data();
   std::ranges::copy(value, std::ranges::copy(key, data + sizeof(Head)).out);
-  const uint64_t seed = HashNumbers(
-      {static_cast<uint64_t>(fields.create_revision), static_cast<uint64_t>(fields.mod_revision),
-       static_cast<uint64_t>(fields.version), static_cast<uint64_t>(fields.lease),
-       static_cast<uint64_t>(fields.index), key.size()});
+  const uint64_t seed = HashNumbers({static_cast<uint64_t>(fields.create_revision.value()),
+                                     static_cast<uint64_t>(fields.mod_revision.value()),
+                                     static_cast<uint64_t>(fields.version),
+                                     static_cast<uint64_t>(fields.lease.value()),
+                                     static_cast<uint64_t>(fields.index), key.size()});
   new (data) Head{fields, Hash64(bytes_.view().substr(sizeof(Head)), seed), key.size()};
 }
 
 KeyVersion::KeyVersion(const v1::TenantKey& record)
     : KeyVersion(record.key(), record.value(),
-                 {record.create_revision(), record.mod_revision(), record.version(), record.lease(),
-                  record.index()}) {}
+                 {Revision(record.create_revision()), Revision(record.mod_revision()),
+                  record.version(), LeaseId(record.lease()), record.index()}) {}
 
 void KeyVersion::ToRecord(v1::TenantKey& record) const {
   record.mutable_key()->assign(key());
   record.mutable_value()->assign(value());
-  record.set_create_revision(fields().create_revision);
-  record.set_mod_revision(fields().mod_revision);
+  record.set_create_revision(fields().create_revision.value());
+  record.set_mod_revision(fields().mod_revision.value());
   record.set_version(fields().version);
-  record.set_lease(fields().lease);
+  record.set_lease(fields().lease.value());
   record.set_index(fields().index);
 }
 

@@ -4,19 +4,26 @@
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
+#include <limits>
 #include <string_view>
 
 #include "kvorum/v1/record.pb.h"
 #include "server/base/shared_bytes.h"
+#include "server/base/strong_int.h"
 
 namespace kvorum::tenants {
 
-using Revision = int64_t;
-using LeaseId = int64_t;
+// Counts a tenant's writes that changed a key, from 1. Requests and records carry raw numbers.
+using Revision = StrongInt<struct RevisionTag, int64_t>;
+using LeaseId = StrongInt<struct LeaseIdTag, int64_t>;
+
+inline constexpr Revision kNoRevision{0};
+inline constexpr Revision kMaxRevision{std::numeric_limits<int64_t>::max()};
+inline constexpr LeaseId kNoLease{0};
 
 // The position of one change in a tenant's history. A read at a place sees all earlier changes.
 struct Place {
-  Revision revision = 0;
+  Revision revision{0};
   int32_t index = 0;  // within the revision
 
   // Returns the place at which a read sees the state after `revision`.
@@ -47,10 +54,10 @@ class KeyVersion {
   static constexpr int64_t kOverheadBytes = 128;
 
   struct Fields {
-    Revision create_revision = 0;
-    Revision mod_revision = 0;
+    Revision create_revision{0};
+    Revision mod_revision{0};
     int64_t version = 0;
-    LeaseId lease = 0;
+    LeaseId lease{0};
     int32_t index = 0;  // of the change, within `mod_revision`
 
     friend bool operator==(const Fields&, const Fields&) = default;

@@ -11,7 +11,7 @@ namespace kvorum::tenants {
 namespace {
 
 uint64_t HashOfLease(LeaseId id, int64_t ttl_seconds) {
-  return HashNumbers({static_cast<uint64_t>(id), static_cast<uint64_t>(ttl_seconds)});
+  return HashNumbers({static_cast<uint64_t>(id.value()), static_cast<uint64_t>(ttl_seconds)});
 }
 
 // With these in an index, a read of the past follows a bounded number of a key's changes.
@@ -24,8 +24,9 @@ bool IsLandmark(const Change& change) {
 }  // namespace
 
 uint64_t Keyspace::Hash() const {
-  return HashNumbers({content_hash_, history_hash_, static_cast<uint64_t>(revision_),
-                      static_cast<uint64_t>(compacted_), static_cast<uint64_t>(trimmed_)});
+  return HashNumbers({content_hash_, history_hash_, static_cast<uint64_t>(revision_.value()),
+                      static_cast<uint64_t>(compacted_.value()),
+                      static_cast<uint64_t>(trimmed_.value())});
 }
 
 size_t Keyspace::Count(const KeyRange& range) const {
@@ -56,7 +57,7 @@ void Keyspace::Apply(const v1::TenantRevisionRecord& record, int32_t remaining,
       }
     }
   }
-  if (const LeaseId id = record.ended_lease(); id != 0) {
+  if (const LeaseId id(record.ended_lease()); id != kNoLease) {
     const Lease* lease = leases_.Find(id);
     KVORUM_CHECK(lease != nullptr, "the unknown lease {} ends", id);
     for (; !lease->keys.empty(); lease = leases_.Find(id)) {
@@ -69,10 +70,10 @@ void Keyspace::Apply(const v1::TenantRevisionRecord& record, int32_t remaining,
     leases_.Erase(id);
   }
   revision_ += progress.changes > 0 ? 1 : 0;
-  KVORUM_CHECK(
-      remaining == 0 && progress.changes == record.change_count() && revision_ == record.revision(),
-      "a record of revision {} with {} changes gives revision {} with {}", record.revision(),
-      record.change_count(), revision_, progress.changes);
+  KVORUM_CHECK(remaining == 0 && progress.changes == record.change_count() &&
+                   revision_ == Revision(record.revision()),
+               "a record of revision {} with {} changes gives revision {} with {}",
+               record.revision(), record.change_count(), revision_, progress.changes);
 }
 
 // Overlapping deletions count some keys twice here, but a slice never exceeds `slice` changes.
@@ -97,7 +98,7 @@ int32_t Keyspace::RemainingAfterSlice(const v1::TenantRevisionRecord& record,
     }
   }
   if (const Lease* lease =
-          record.ended_lease() == 0 ? nullptr : leases_.Find(record.ended_lease())) {
+          record.ended_lease() == 0 ? nullptr : leases_.Find(LeaseId(record.ended_lease()))) {
     for (auto at = lease->keys.begin(); at != lease->keys.end() && budget > 0; ++at) {
       take(at->key);
     }
@@ -113,7 +114,7 @@ void Keyspace::Put(const v1::TenantRevisionRecord::Operation& put, Place place,
       .create_revision = live == nullptr ? place.revision : live->fields().create_revision,
       .mod_revision = place.revision,
       .version = live == nullptr ? 1 : live->fields().version + 1,
-      .lease = put.lease(),
+      .lease = LeaseId(put.lease()),
       .index = place.index};
   const Change* same = twin == nullptr ? nullptr : twin->changes_.Find(place);
   const bool is_shared = same != nullptr && same->after && same->after.fields() == fields &&
@@ -135,7 +136,7 @@ KeyVersion Keyspace::Store(const KeyVersion& version) {
   }
   bytes_ += version.charged_bytes();
   content_hash_ += version.hash();
-  if (const LeaseId id = version.fields().lease; id != 0) {
+  if (const LeaseId id = version.fields().lease; id != kNoLease) {
     Lease* lease = leases_.FindMutable(id);
     KVORUM_CHECK(lease != nullptr, "a key has the unknown lease {}", id);
     lease->keys.Insert(version.key(), version);
@@ -151,21 +152,22 @@ void Keyspace::Remove(const KeyVersion& version) {
 void Keyspace::Release(const KeyVersion& version) {
   bytes_ -= version.charged_bytes();
   content_hash_ -= version.hash();
-  if (const LeaseId id = version.fields().lease; id != 0) {
+  if (const LeaseId id = version.fields().lease; id != kNoLease) {
     leases_.FindMutable(id)->keys.Erase(version.key());
   }
 }
 
 void Keyspace::Grant(const v1::TenantLeaseRecord& record, Offset offset) {
-  KVORUM_CHECK(record.lease_id() != 0 && !leases_.Contains(record.lease_id()),
-               "offset {}: the lease {} cannot be granted", offset, record.lease_id());
-  leases_.Insert(record.lease_id(), {.ttl_seconds = record.ttl_seconds(), .granted_at = offset});
-  content_hash_ += HashOfLease(record.lease_id(), record.ttl_seconds());
+  const LeaseId id(record.lease_id());
+  KVORUM_CHECK(id != kNoLease && !leases_.Contains(id), "offset {}: the lease {} cannot be granted",
+               offset, id);
+  leases_.Insert(id, {.ttl_seconds = record.ttl_seconds(), .granted_at = offset});
+  content_hash_ += HashOfLease(id, record.ttl_seconds());
 }
 
 void Keyspace::Load(const v1::TenantContentRecord& record, Offset offset) {
   for (const v1::TenantLeaseRecord& lease : record.leases()) {
-    if (!leases_.Contains(lease.lease_id())) {
+    if (!leases_.Contains(LeaseId(lease.lease_id()))) {
       Grant(lease, offset);
     }
   }
@@ -174,7 +176,7 @@ void Keyspace::Load(const v1::TenantContentRecord& record, Offset offset) {
   }
   // A newer change, or the live key, has already created the change that a put completes here.
   for (const v1::TenantContentRecord::Change& change : record.changes()) {
-    const Place place{change.revision(), change.index()};
+    const Place place{Revision(change.revision()), change.index()};
     const Change* put = changes_.Find(place);
     KVORUM_CHECK((put == nullptr) == change.is_deletion(),
                  "offset {}: the change {} of revision {} does not fit the later ones", offset,
@@ -215,8 +217,8 @@ void Keyspace::CountChange(Place place, const Change& change, int64_t sign) {
   history_bytes_ += sign * (Change::kOverheadBytes + change.before.charged_bytes());
   history_hash_ +=
       static_cast<uint64_t>(sign) *
-      HashNumbers({static_cast<uint64_t>(place.revision), static_cast<uint64_t>(place.index),
-                   change.before.hash(), change.after.hash()});
+      HashNumbers({static_cast<uint64_t>(place.revision.value()),
+                   static_cast<uint64_t>(place.index), change.before.hash(), change.after.hash()});
 }
 
 void Keyspace::Advance(Revision revision, Revision compacted, Revision trimmed, int32_t max_drops) {

@@ -113,9 +113,9 @@ class Keyspace {
   Leases leases_;
   Changes changes_;
   Landmarks landmarks_;
-  Revision revision_ = 1;
-  Revision compacted_ = -1;
-  Revision trimmed_ = -1;
+  Revision revision_{1};
+  Revision compacted_{-1};
+  Revision trimmed_{-1};
   int64_t bytes_ = 0;
   int64_t history_bytes_ = 0;
   uint64_t content_hash_ = 0;

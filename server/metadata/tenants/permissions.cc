@@ -18,7 +18,7 @@ bool CoversChanges(const KeySet& permitted, const v1::TenantTransaction& transac
       bool is_covered = true;
       if (operation.has_put()) {
         is_covered = permitted.Covers(KeyRange{operation.put().key(), ""});
-        leases.insert(operation.put().lease());
+        leases.insert(LeaseId(operation.put().lease()));
       } else if (operation.has_deletion()) {
         const v1::TenantTransaction::Deletion& range = operation.deletion();
         is_covered = permitted.Covers(KeyRange{range.key(), range.range_end()});
@@ -87,7 +87,7 @@ bool IsPermitted(const User& user, const Keyspace& keyspace, const v1::TenantWri
     case v1::TenantWrite::kGrant:
       return true;
     case v1::TenantWrite::kRevokeLease:
-      return CoversLease(user.writes, keyspace, write.revoke_lease());
+      return CoversLease(user.writes, keyspace, LeaseId(write.revoke_lease()));
     default:
       return user.is_root;
   }

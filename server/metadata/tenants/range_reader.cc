@@ -1,6 +1,5 @@
 #include "server/metadata/tenants/range_reader.h"
 
-#include <limits>
 #include <utility>
 
 #include "server/base/check.h"
@@ -9,7 +8,7 @@
 namespace kvorum::tenants {
 namespace {
 
-constexpr Place kLastPlace{std::numeric_limits<Revision>::max(), 0};
+constexpr Place kLastPlace{kMaxRevision, 0};
 
 }  // namespace
 

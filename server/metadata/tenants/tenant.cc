@@ -28,7 +28,7 @@ v1::TenantRevisionRecord OpenRevision::ToRecord() const {
 }
 
 const Lease* Tenant::FindLiveLease(LeaseId id) const {
-  bool is_ending = open.has_value() && open->record->ended_lease() == id;
+  bool is_ending = open.has_value() && LeaseId(open->record->ended_lease()) == id;
   KVORUM_MUTANT(EndingLeaseRenewed, is_ending = false);
   return is_ending ? nullptr : keyspace.leases().Find(id);
 }
@@ -66,21 +66,21 @@ int32_t Tenant::Apply(const v1::TenantRevisionRecord& record, const Tenant* twin
 
 v1::TenantRecord Tenant::ToRecord() const {
   v1::TenantRecord record = *settings;
-  record.set_revision(keyspace.revision());
-  record.set_compacted(keyspace.compacted());
-  record.set_trimmed(keyspace.trimmed());
+  record.set_revision(keyspace.revision().value());
+  record.set_compacted(keyspace.compacted().value());
+  record.set_trimmed(keyspace.trimmed().value());
   return record;
 }
 
-Revision JumpDistance(int64_t wall_ms) {
+int64_t JumpDistance(int64_t wall_ms) {
   constexpr int64_t kStartOf2025Ms = 1'735'689'600'000;
   constexpr int64_t kRevisionsPerMs = 100;
   return std::max<int64_t>(wall_ms - kStartOf2025Ms, 0) * kRevisionsPerMs;
 }
 
 bool Jump(v1::TenantRecord& record, uint64_t generation, int64_t wall_ms) {
-  constexpr Revision kFallbackDistance = 1'000'000'000;
-  const Revision by_clock = record.base_revision() + JumpDistance(wall_ms);
+  constexpr int64_t kFallbackDistance = 1'000'000'000;
+  const int64_t by_clock = record.base_revision() + JumpDistance(wall_ms);
   const bool is_clock_right = by_clock > record.revision();
   record.set_revision(is_clock_right ? by_clock : record.revision() + kFallbackDistance);
   record.set_compacted(record.revision());

@@ -7,6 +7,7 @@
 
 #include "kvorum/v1/record.pb.h"
 #include "server/metadata/tenants/keyspace.h"
+#include "server/metadata/tenants/tenants_image.h"
 #include "server/metadata/tenants/users.h"
 
 namespace kvorum::tenants {
@@ -33,7 +34,7 @@ struct Tenant {
   std::optional<OpenRevision> open;  // while it is set, no other record changes the keyspace
   std::shared_ptr<const Users> users = nullptr;  // of `settings`
 
-  uint64_t id() const { return settings->id(); }
+  TenantId id() const { return TenantId(settings->id()); }
   // After a restore or a recovery, a tenant serves only once its revision has jumped.
   bool Serves(uint64_t generation) const {
     return settings->state() == v1::TENANT_STATE_SERVING && settings->generation() == generation;
@@ -55,6 +56,6 @@ struct Tenant {
 bool Jump(v1::TenantRecord& record, uint64_t generation, int64_t wall_ms);
 
 // Returns the distance of a jump from the base revision.
-Revision JumpDistance(int64_t wall_ms);
+int64_t JumpDistance(int64_t wall_ms);
 
 }  // namespace kvorum::tenants

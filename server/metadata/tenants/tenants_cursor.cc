@@ -37,11 +37,11 @@ int64_t TenantsCursor::State::Write(const tenants::KeyVersion& version,
 bool TenantsCursor::State::FillContent(v1::TenantContentRecord& record) {
   const tenants::Keyspace& keyspace = tenant->keyspace;
   record.Clear();
-  record.set_tenant_id(tenant->id());
+  record.set_tenant_id(tenant->id().value());
   int64_t bytes = 0;
   for (; bytes < kRecordBytes && next_lease != keyspace.leases().end(); ++next_lease) {
     v1::TenantLeaseRecord& lease = *record.add_leases();
-    lease.set_lease_id(next_lease->key);
+    lease.set_lease_id(next_lease->key.value());
     lease.set_ttl_seconds(next_lease->value.ttl_seconds);
     bytes += kItemBytes;
   }
@@ -58,7 +58,7 @@ bool TenantsCursor::State::FillContent(v1::TenantContentRecord& record) {
     // The mark `in_history` of the version that it wrote is all that a creation needs.
     if (const tenants::Change& change = newest->value; change.before) {
       v1::TenantContentRecord::Change& out = *record.add_changes();
-      out.set_revision(changes_end.revision);
+      out.set_revision(changes_end.revision.value());
       out.set_index(changes_end.index);
       out.set_is_deletion(!change.after);
       bytes += Write(change.before, *out.mutable_before());

@@ -54,7 +54,7 @@ int32_t TenantsImage::PortOf(const v1::TenantRecord& settings) const {
       tenants::FindBinding(settings, tenants::kAnonymous) == nullptr) {
     return settings.port();
   }
-  const Tenant* stored = Find(settings.id());
+  const Tenant* stored = Find(TenantId(settings.id()));
   const bool is_counted = stored != nullptr && stored->settings->port() == tenants::kSharedPort;
   const bool is_alone = by_name.size() == by_port.size() + (is_counted ? 1 : 0);
   return is_alone ? tenants::kMainPort : tenants::kSharedPort;
@@ -103,7 +103,7 @@ void TenantsImage::Index(const v1::TenantRecord& settings, bool is_added) {
     return;
   }
   const auto index = [&](PersistentMap<std::string, TenantId>& map, const std::string& key) {
-    const bool is_changed = is_added ? map.Insert(key, settings.id()) : map.Erase(key);
+    const bool is_changed = is_added ? map.Insert(key, TenantId(settings.id())) : map.Erase(key);
     KVORUM_CHECK(is_changed, "two tenants have the name or principal {:?}", std::string_view(key));
   };
   if (HasCredential(settings)) {
@@ -119,15 +119,16 @@ void TenantsImage::Index(const v1::TenantRecord& settings, bool is_added) {
     }
   }
   if (const int32_t port = settings.port(); port != tenants::kSharedPort) {
-    const bool is_changed = is_added ? by_port.Insert(port, settings.id()) : by_port.Erase(port);
+    const bool is_changed =
+        is_added ? by_port.Insert(port, TenantId(settings.id())) : by_port.Erase(port);
     KVORUM_CHECK(is_changed, "two tenants have the port {}", port);
   }
 }
 
 void TenantsImage::Replay(const v1::TenantRecord& record, Offset offset) {
-  if (!by_id.Contains(record.id())) {
-    by_id.Insert(record.id(), std::make_shared<const Tenant>());
-    state_hash += Find(record.id())->Hash();
+  if (!by_id.Contains(TenantId(record.id()))) {
+    by_id.Insert(TenantId(record.id()), std::make_shared<const Tenant>());
+    state_hash += Find(TenantId(record.id()))->Hash();
   }
   auto settings = std::make_shared<v1::TenantRecord>(record);
   settings->clear_revision();
@@ -135,7 +136,7 @@ void TenantsImage::Replay(const v1::TenantRecord& record, Offset offset) {
   settings->clear_trimmed();
   settings->clear_change();
   applied_changes += tenants::WorkOfSettings(record);
-  ChangeTenant(record.id(), offset, [&](Tenant& tenant) {
+  ChangeTenant(TenantId(record.id()), offset, [&](Tenant& tenant) {
     if (tenant.settings != nullptr) {
       Index(*tenant.settings, /*is_added=*/false);
     }
@@ -146,10 +147,12 @@ void TenantsImage::Replay(const v1::TenantRecord& record, Offset offset) {
     tenant.users = std::make_shared<const tenants::Users>(settings);
     tenant.settings = std::move(settings);
     if (record.state() != v1::TENANT_STATE_SERVING ||
-        record.revision() != tenant.keyspace.revision()) {
+        tenants::Revision(record.revision()) != tenant.keyspace.revision()) {
       tenant.open.reset();
     }
-    tenant.keyspace.Advance(record.revision(), record.compacted(), record.trimmed());
+    tenant.keyspace.Advance(tenants::Revision(record.revision()),
+                            tenants::Revision(record.compacted()),
+                            tenants::Revision(record.trimmed()));
   });
   if (!has_own_ports()) {
     DropPortOffsets();
@@ -157,13 +160,13 @@ void TenantsImage::Replay(const v1::TenantRecord& record, Offset offset) {
 }
 
 void TenantsImage::Replay(const v1::RemoveTenantRecord& record, Offset offset) {
-  const Tenant* tenant = Find(record.tenant_id());
+  const Tenant* tenant = Find(TenantId(record.tenant_id()));
   KVORUM_CHECK(tenant != nullptr && tenant->keyspace.empty() &&
                    tenant->settings->state() == v1::TENANT_STATE_DELETING,
                "offset {}: the tenant {:016x} cannot be removed", offset, record.tenant_id());
   state_hash -= tenant->Hash();
   settings_hash -= tenant->settings_hash;
-  by_id.Erase(record.tenant_id());
+  by_id.Erase(TenantId(record.tenant_id()));
   // Nothing of level 11 remains without tenants, so that the level can be lowered.
   while (by_id.empty() && !members.empty()) {
     SetMember(members.front().key, {});
@@ -172,34 +175,35 @@ void TenantsImage::Replay(const v1::RemoveTenantRecord& record, Offset offset) {
 
 void TenantsImage::Replay(const v1::TenantRevisionRecord& record, Offset offset,
                           const TenantsImage* twin) {
-  const Tenant* same = twin == nullptr ? nullptr : twin->Find(record.tenant_id());
-  ChangeTenant(record.tenant_id(), offset,
+  const Tenant* same = twin == nullptr ? nullptr : twin->Find(TenantId(record.tenant_id()));
+  ChangeTenant(TenantId(record.tenant_id()), offset,
                [&](Tenant& tenant) { applied_changes += tenant.Apply(record, same); });
 }
 
 void TenantsImage::Replay(const v1::TenantLeaseRecord& record, Offset offset) {
-  ChangeTenant(record.tenant_id(), offset,
+  ChangeTenant(TenantId(record.tenant_id()), offset,
                [&](Tenant& tenant) { ClosedKeyspace(tenant).Grant(record, offset); });
 }
 
 void TenantsImage::Replay(const v1::TenantCompactionRecord& record, Offset offset) {
-  ChangeTenant(record.tenant_id(), offset, [&](Tenant& tenant) {
+  ChangeTenant(TenantId(record.tenant_id()), offset, [&](Tenant& tenant) {
     tenants::Keyspace& keyspace = ClosedKeyspace(tenant);
     const size_t before = keyspace.changes().size();
-    keyspace.Advance(keyspace.revision(), record.compacted(), record.trimmed(), record.max_drops());
+    keyspace.Advance(keyspace.revision(), tenants::Revision(record.compacted()),
+                     tenants::Revision(record.trimmed()), record.max_drops());
     applied_changes += static_cast<int64_t>(before - keyspace.changes().size());
   });
 }
 
 void TenantsImage::Replay(const v1::TenantContentRecord& record, Offset offset) {
   applied_changes += record.keys_size() + record.leases_size();
-  ChangeTenant(record.tenant_id(), offset,
+  ChangeTenant(TenantId(record.tenant_id()), offset,
                [&](Tenant& tenant) { tenant.keyspace.Load(record, offset); });
 }
 
 void TenantsImage::Replay(const v1::TenantPurgeRecord& record, Offset offset) {
   applied_changes += record.count();
-  ChangeTenant(record.tenant_id(), offset,
+  ChangeTenant(TenantId(record.tenant_id()), offset,
                [&](Tenant& tenant) { tenant.keyspace.Purge(record.count()); });
 }
 

@@ -18,7 +18,8 @@ namespace tenants {
 struct Tenant;
 }  // namespace tenants
 
-using TenantId = uint64_t;
+using TenantId = StrongInt<struct TenantIdTag, uint64_t>;
+inline constexpr TenantId kNoTenant{0};
 
 // Yields the records that rebuild the tenants. It borrows the image.
 class TenantsCursor {

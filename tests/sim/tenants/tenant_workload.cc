@@ -177,19 +177,20 @@ void TenantWorkload::Probe(SimProcess& process, Now now) {
   std::vector<std::shared_ptr<SimEtcdCall>> calls;
   const auto stale = process.node().active_controller().latest();
   for (const auto& [id, tenant] : stale->tenants().by_id) {
-    if (!model_.tenants().contains(id)) {
+    if (!model_.tenants().contains(id.value())) {
       continue;
     }
     if (writes) {
-      calls.push_back(
-          MakeUnaryCall(SetupFor(process, id), PutIfChangedSince(tenant->keyspace.revision())));
+      calls.push_back(MakeUnaryCall(SetupFor(process, id.value()),
+                                    PutIfChangedSince(tenant->keyspace.revision().value())));
       continue;
     }
     const etcdserverpb::TxnRequest read =
-        RequestDraws(random_, model_.tenants().at(id).newest()).DrawRead();
-    calls.push_back(MakeUnaryCall(SetupFor(process, id), read));
+        RequestDraws(random_, model_.tenants().at(id.value()).newest()).DrawRead();
+    calls.push_back(MakeUnaryCall(SetupFor(process, id.value()), read));
     for (const auto& lease : tenant->keyspace.leases()) {
-      calls.push_back(MakeLeaseQuery(SetupFor(process, id), lease.key, /*renews=*/true));
+      calls.push_back(
+          MakeLeaseQuery(SetupFor(process, id.value()), lease.key.value(), /*renews=*/true));
     }
   }
   if (!calls.empty() && stale->provenance() == process.node().committed_image()->provenance()) {

@@ -20,12 +20,12 @@ void TrimChecker::OnTurn(const SimProcess& process) {
   for (const auto& [id, tenant] : leader.latest()->tenants().by_id) {
     // The end of an import trims at once.
     if (tenant->settings->state() != v1::TENANT_STATE_SERVING) {
-      tenants_.erase(id);
+      tenants_.erase(id.value());
       continue;
     }
-    const int64_t trimmed = tenant->keyspace.trimmed();
-    Seen& seen = tenants_.try_emplace(id, Seen{trimmed, {}}).first->second;
-    seen.first_seen.emplace(tenant->keyspace.revision(), now);
+    const int64_t trimmed = tenant->keyspace.trimmed().value();
+    Seen& seen = tenants_.try_emplace(id.value(), Seen{trimmed, {}}).first->second;
+    seen.first_seen.emplace(tenant->keyspace.revision().value(), now);
     if (std::exchange(seen.trimmed, trimmed) < trimmed) {
       const Duration age = now - seen.first_seen.lower_bound(trimmed - 1)->second;
       KVORUM_CHECK(age >= std::chrono::seconds(5),

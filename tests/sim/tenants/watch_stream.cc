@@ -23,7 +23,7 @@ class WatchStream final : public SimEtcdCall {
 
   std::string Missing() const override {
     const bool is_behind = std::ranges::any_of(watches_, [this](const auto& entry) {
-      const int64_t revision = view().revision();
+      const int64_t revision = view().revision().value();
       return EventsUpTo(entry.second, revision).events_size() > 0 ||
              CrossesJump(entry.second, revision);
     });
@@ -42,8 +42,10 @@ class WatchStream final : public SimEtcdCall {
   };
 
   const TenantTimeline& tenant() const { return *start().tenant; }
-  const tenants::Keyspace& view() const { return *process().etcd_listener().ViewOf(tenant().id); }
-  int gaps() const { return process().etcd_listener().GapsOf(tenant().id); }
+  const tenants::Keyspace& view() const {
+    return *process().etcd_listener().ViewOf(TenantId(tenant().id));
+  }
+  int gaps() const { return process().etcd_listener().GapsOf(TenantId(tenant().id)); }
 
   void OnOpened() override {
     Create();
@@ -177,7 +179,7 @@ class WatchStream final : public SimEtcdCall {
         process().id(), watch.next, last, tenant().name(), watch.request.ShortDebugString(),
         actual.ShortDebugString(), expected.ShortDebugString());
     watch.next = last + 1;
-    watch.current_at_gaps = last == view().revision() ? gaps() : -1;
+    watch.current_at_gaps = tenants::Revision(last) == view().revision() ? gaps() : -1;
     world().log.Hit(actual.events().empty() ? Mark::kTenantWatchProgress
                                             : Mark::kTenantWatchEvents);
   }
@@ -190,7 +192,7 @@ class WatchStream final : public SimEtcdCall {
     }
     const bool was_current = watch.current_at_gaps >= 0;
     const bool has_gap = was_current && watch.current_at_gaps != gaps();
-    const bool has_lost_event = EventsUpTo(watch, view().trimmed() - 1).events_size() > 0;
+    const bool has_lost_event = EventsUpTo(watch, (view().trimmed() - 1).value()).events_size() > 0;
     KVORUM_CHECK(watch.next < compacted && compacted <= tenant().newest().compacted &&
                      (!was_current || has_gap || has_lost_event),
                  "invariant 59 TenantWatch: {} cancels the watch {} at revision {} without need, "

@@ -11,7 +11,7 @@ namespace kvorum {
 
 inline v1::TenantWrite RandomTenantWrite(const tenants::Tenant& tenant, Random& random) {
   v1::TenantWrite write;
-  write.set_tenant_id(tenant.id());
+  write.set_tenant_id(tenant.id().value());
   write.set_principal("User:t");
   switch (random.Below(6)) {
     case 0:
@@ -21,7 +21,7 @@ inline v1::TenantWrite RandomTenantWrite(const tenants::Tenant& tenant, Random& 
       write.set_revoke_lease(1);
       break;
     case 2:
-      write.set_compact_revision(tenant.keyspace.revision());
+      write.set_compact_revision(tenant.keyspace.revision().value());
       break;
     case 3:
       write.mutable_member()->set_url("http://one:" + std::to_string(random.Below(2)));
@@ -57,9 +57,9 @@ inline void ChangeTenantRandomly(World& world, Random& random) {
   const tenants::Tenant& tenant = *image.by_id.front().value;
   v1::MetadataRecord record;
   if (image.by_name.empty() && tenant.keyspace.empty()) {
-    record.mutable_remove_tenant()->set_tenant_id(tenant.id());
+    record.mutable_remove_tenant()->set_tenant_id(tenant.id().value());
   } else if (image.by_name.empty()) {
-    record.mutable_tenant_purge()->set_tenant_id(tenant.id());
+    record.mutable_tenant_purge()->set_tenant_id(tenant.id().value());
     record.mutable_tenant_purge()->set_count(5);
   } else if (random.OneIn(1, 8)) {
     v1::DeleteTenantRequest deletion;

@@ -143,7 +143,7 @@ TEST_F(TenantAccessTest, AnAnonymousTenantNeverSharesAPort) {
 TEST_F(TenantAccessTest, AMixtureFromLevelElevenStaysButCannotGrow) {
   v1::MetadataRecord stored;
   *stored.mutable_tenant() = tenant().ToRecord();
-  stored.mutable_tenant()->set_id(tenant().id() + 1);
+  stored.mutable_tenant()->set_id((tenant().id() + 1).value());
   stored.mutable_tenant()->set_name("open");
   stored.mutable_tenant()->mutable_bindings(0)->set_principal(std::string(kAnonymous));
   world_.Apply({stored});

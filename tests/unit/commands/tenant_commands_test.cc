@@ -19,13 +19,13 @@ class TenantCommandsTest : public TenantWorld {
     return request;
   }
 
-  absl::Status Begin(Revision revision, uint64_t id = 1) {
+  absl::Status Begin(int64_t revision, uint64_t id = 1) {
     v1::ImportTenantRequest request = Step(id);
     request.mutable_begin()->set_revision(revision);
     return world_.Run(request).status();
   }
 
-  absl::Status Load(const std::string& name, Revision modified, LeaseId lease = 0) {
+  absl::Status Load(const std::string& name, int64_t modified, int64_t lease = 0) {
     v1::ImportTenantRequest request = Step();
     v1::TenantKey& key = *request.mutable_content()->add_keys();
     key.set_key(name);
@@ -119,23 +119,24 @@ TEST_F(TenantCommandsTest, AnImportKeepsTheFieldsAndJumps) {
   EXPECT_EQ(world_.image().StateHash(), hash);
   EXPECT_THAT(FinishAt(kEarly2025Ms, 2), HasReason(ErrorReason::INVALID_REQUEST));
   ASSERT_TRUE(FinishAt(kEarly2025Ms, 1).ok());
-  EXPECT_EQ(keyspace().revision(), 100'000);
+  EXPECT_EQ(keyspace().revision(), Revision(100'000));
   EXPECT_EQ(keyspace().trimmed(), keyspace().revision());
   ASSERT_EQ(Put("a", "v"), v1::TENANT_ERROR_NONE);
-  EXPECT_EQ(keyspace().keys().front().value.fields(), (KeyVersion::Fields{2, 100'001, 3, 0, 0}));
+  EXPECT_EQ(keyspace().keys().front().value.fields(),
+            (KeyVersion::Fields{Revision(2), Revision(100'001), 3, kNoLease, 0}));
   EXPECT_THAT(Begin(900), HasReason(ErrorReason::INVALID_REQUEST));  // it is not empty
 }
 
 TEST_F(TenantCommandsTest, ALaterImportKeepsTheBaseIfTheJumpExceedsItsFile) {
   ASSERT_TRUE(Begin(1'000'000'000'000).ok());
   ASSERT_TRUE(FinishAt(kEarly2025Ms, 0).ok());
-  ASSERT_TRUE(Begin(keyspace().revision()).ok());
+  ASSERT_TRUE(Begin(keyspace().revision().value()).ok());
   ASSERT_TRUE(FinishAt(kEarly2025Ms + 1'000, 0).ok());
-  EXPECT_EQ(keyspace().revision(), 1'000'000'200'000);
+  EXPECT_EQ(keyspace().revision(), Revision(1'000'000'200'000));
   // With a clock that has gone back, the revision still rises.
   ASSERT_TRUE(Begin(5).ok());
   ASSERT_TRUE(FinishAt(kEarly2025Ms, 0).ok());
-  EXPECT_EQ(keyspace().revision(), 1'001'000'200'000);
+  EXPECT_EQ(keyspace().revision(), Revision(1'001'000'200'000));
 }
 
 TEST_F(TenantCommandsTest, AFirstImportKeepsTheBaseIfTheJumpExceedsItsFile) {

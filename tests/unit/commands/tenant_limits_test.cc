@@ -24,7 +24,7 @@ TEST_F(TenantLimitsTest, AFullTenantRefusesOnlyWritesThatGrowIt) {
   AddDeletion(swap, "a", "");
   EXPECT_EQ(Write(swap), v1::TENANT_ERROR_NONE);
   EXPECT_EQ(keyspace().bytes(), 6 + KeyVersion::kOverheadBytes);
-  EXPECT_EQ(keyspace().revision(), 4);
+  EXPECT_EQ(keyspace().revision(), Revision(4));
 }
 
 TEST_F(TenantLimitsTest, ShortDisksStopPutsAndGrantsButNotDeletions) {
@@ -85,7 +85,7 @@ TEST_F(TenantLimitsTest, ADeletionMustNotCoverAnEarlierPut) {
   AddPut(write, "b", "v");
   AddDeletion(write, "a", std::string(1, '\0'));
   EXPECT_EQ(Write(write), v1::TENANT_ERROR_DUPLICATE_KEY);
-  EXPECT_EQ(keyspace().revision(), 1);
+  EXPECT_EQ(keyspace().revision(), Revision(1));
 }
 
 TEST_F(TenantLimitsTest, OverlappingDeletionsCountEachKeyOnce) {

@@ -31,7 +31,7 @@ class TenantWorld : public ::testing::Test {
   }
 
   static void AddPut(v1::TenantWrite& write, const std::string& key, const std::string& value,
-                     LeaseId lease = 0) {
+                     int64_t lease = 0) {
     v1::TenantTransaction::Put& put = *write.mutable_transaction()->add_success()->mutable_put();
     put.set_key(key);
     put.set_value(value);
@@ -49,7 +49,7 @@ class TenantWorld : public ::testing::Test {
 
   // Applies only the first record of a large revision.
   v1::TenantError BeginWrite(v1::TenantWrite write) {
-    write.set_tenant_id(tenant().id());
+    write.set_tenant_id(tenant().id().value());
     write.set_principal("User:app");
     const WriteDecision decision = DecideWrite(world_.image(), 0, rules_, write);
     if (decision.has_record()) {
@@ -73,7 +73,7 @@ class TenantWorld : public ::testing::Test {
   }
 
   // Puts the keys k000000, k000001 and so on.
-  void Fill(int count, LeaseId lease = 0) {
+  void Fill(int count, int64_t lease = 0) {
     for (int first = 0; first < count; first += 1'000) {
       v1::TenantWrite write;
       for (int i = first; i < std::min(first + 1'000, count); ++i) {
@@ -83,7 +83,7 @@ class TenantWorld : public ::testing::Test {
     }
   }
 
-  v1::TenantError Put(const std::string& key, const std::string& value, LeaseId lease = 0) {
+  v1::TenantError Put(const std::string& key, const std::string& value, int64_t lease = 0) {
     v1::TenantWrite write;
     AddPut(write, key, value, lease);
     return Write(write);
@@ -95,7 +95,7 @@ class TenantWorld : public ::testing::Test {
     return Write(write);
   }
 
-  v1::TenantError GrantLease(LeaseId id) {
+  v1::TenantError GrantLease(int64_t id) {
     v1::TenantWrite write;
     write.mutable_grant()->set_lease_id(id);
     return Write(write);

@@ -1,5 +1,7 @@
 // The leader's upkeep of histories and deleted tenants, on a virtual clock.
 
+#include "server/controller/tenants/tenant_upkeep.h"
+
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -7,7 +9,6 @@
 #include <memory>
 #include <string>
 
-#include "server/controller/tenants/tenant_upkeep.h"
 #include "tests/unit/commands/tenant_world.h"
 
 namespace kvorum::tenants {
@@ -66,7 +67,7 @@ TEST_F(TenantUpkeepTest, CompactedChangesStayForFiveSecondsAndGoInSlices) {
   Lead(seconds(4));
   EXPECT_EQ(keyspace().changes().size(), 100U);
   Lead(seconds(6));
-  EXPECT_EQ(keyspace().trimmed(), 90);
+  EXPECT_EQ(keyspace().trimmed(), Revision(90));
   EXPECT_EQ(keyspace().changes().size(), 12U);
   EXPECT_EQ(largest_step_, kSlice);
   EXPECT_TRUE(is_idle_);
@@ -76,7 +77,7 @@ TEST_F(TenantUpkeepTest, AHistoryAboveItsLimitIsCutToNinetyPercent) {
   Limit(0, 100'000);
   Overwrite(80);
   Lead(seconds(10));
-  EXPECT_EQ(keyspace().compacted(), -1);
+  EXPECT_EQ(keyspace().compacted(), Revision(-1));
   Overwrite(200);
   Lead(seconds(10));
   EXPECT_LE(keyspace().history_bytes(), 90'000);
@@ -91,7 +92,7 @@ TEST_F(TenantUpkeepTest, AnEmptyRevisionReleasesALargeDeletionInSlices) {
   Lead(seconds(4));
   EXPECT_EQ(keyspace().changes().size(), 200U);
   Lead(seconds(12));
-  EXPECT_EQ(keyspace().revision(), 4);
+  EXPECT_EQ(keyspace().revision(), Revision(4));
   EXPECT_EQ(keyspace().history_bytes(), 0);
   EXPECT_EQ(largest_step_, 2 * kSlice);
   EXPECT_TRUE(is_idle_);
@@ -115,7 +116,7 @@ TEST_F(TenantUpkeepTest, ANewLeaderCompletesAnOpenRevision) {
   ASSERT_EQ(BeginWrite(deletion), v1::TENANT_ERROR_NONE);
   Lead(seconds(1));
   EXPECT_TRUE(keyspace().keys().empty());
-  EXPECT_EQ(keyspace().revision(), 3);
+  EXPECT_EQ(keyspace().revision(), Revision(3));
   EXPECT_EQ(largest_step_, kSlice);
 }
 
@@ -135,9 +136,9 @@ TEST_F(TenantUpkeepTest, ANewGenerationJumpsOnceAndKeepsTheKeys) {
   EXPECT_FALSE(tenant().Serves(7));
   Lead(seconds(10), /*generation=*/7);
   EXPECT_TRUE(tenant().Serves(7));
-  EXPECT_EQ(keyspace().revision(), 100'000);
-  EXPECT_EQ(keyspace().trimmed(), 100'000);
-  EXPECT_EQ(keyspace().keys().front().value.fields().mod_revision, 4);
+  EXPECT_EQ(keyspace().revision(), Revision(100'000));
+  EXPECT_EQ(keyspace().trimmed(), Revision(100'000));
+  EXPECT_EQ(keyspace().keys().front().value.fields().mod_revision, Revision(4));
 }
 
 TEST_F(TenantUpkeepTest, ADeletedTenantGoesInSlicesAndFreesTheLevel) {

@@ -41,7 +41,7 @@ TEST_F(LargeRevisionTest, NothingShowsUntilTheLastSliceAlsoAcrossSnapshots) {
     ApplySlice();
   }
   EXPECT_EQ(slices, 10);
-  EXPECT_EQ(keyspace().revision(), 3);
+  EXPECT_EQ(keyspace().revision(), Revision(3));
   EXPECT_EQ(keyspace().keys().size(), 11U);
   EXPECT_EQ(keyspace().keys().Find(std::string_view("k000050"))->value(), "new");
 }
@@ -63,7 +63,7 @@ TEST_F(LargeRevisionTest, ALeaseIsUnknownFromTheOpeningOfItsEnd) {
   v1::TenantWrite revoke;
   revoke.set_revoke_lease(7);
   ASSERT_EQ(BeginWrite(revoke), v1::TENANT_ERROR_NONE);
-  EXPECT_EQ(tenant().FindLiveLease(7), nullptr);
+  EXPECT_EQ(tenant().FindLiveLease(LeaseId(7)), nullptr);
   EXPECT_EQ(keyspace().keys().size(), 100U);
 }
 

@@ -24,9 +24,9 @@ class HistoryTest : public TenantWorld, public ::testing::WithParamInterface<uin
 
   struct Version {
     std::string value;
-    Revision created = 0;
-    Revision modified = 0;
-    LeaseId lease = 0;
+    Revision created{0};
+    Revision modified{0};
+    LeaseId lease{0};
   };
   using State = std::map<std::string, Version>;
   using Row = std::tuple<std::string, std::string, Revision, Revision>;
@@ -50,7 +50,8 @@ class HistoryTest : public TenantWorld, public ::testing::WithParamInterface<uin
     size_t changes = 0;
     if (random_.OneIn(1, 20)) {
       write.set_revoke_lease(1);
-      changes = std::erase_if(next, [](const auto& entry) { return entry.second.lease == 1; });
+      changes =
+          std::erase_if(next, [](const auto& entry) { return entry.second.lease == LeaseId(1); });
     } else if (random_.OneIn(1, 4)) {
       const std::string key = AnyKey();
       const std::string end = AnyEnd();
@@ -61,11 +62,11 @@ class HistoryTest : public TenantWorld, public ::testing::WithParamInterface<uin
     if (!write.has_revoke_lease() && random_.OneIn(4, 5)) {
       const std::string key = AnyKey();
       Version& version = next.try_emplace(key, Version{.created = revision}).first->second;
-      version = {AnyKey(), version.created, revision, random_.Between(0, 1)};
-      AddPut(write, key, version.value, version.lease);
+      version = {AnyKey(), version.created, revision, LeaseId(random_.Between(0, 1))};
+      AddPut(write, key, version.value, version.lease.value());
       ++changes;
     }
-    GrantLease(1);
+    GrantLease(LeaseId(1).value());
     if (write.command_case() != v1::TenantWrite::COMMAND_NOT_SET) {
       ASSERT_EQ(Write(write), v1::TENANT_ERROR_NONE);
     }
@@ -78,15 +79,17 @@ class HistoryTest : public TenantWorld, public ::testing::WithParamInterface<uin
   void Trim() {
     v1::MetadataRecord record;
     const Revision bound =
-        random_.Between(std::max<Revision>(keyspace().trimmed(), 1), keyspace().revision());
-    record.mutable_tenant_compaction()->set_tenant_id(tenant().id());
-    record.mutable_tenant_compaction()->set_compacted(bound);
-    record.mutable_tenant_compaction()->set_trimmed(bound);
+        Revision(random_.Between((std::max<Revision>(keyspace().trimmed(), Revision(1))).value(),
+                                 keyspace().revision().value()));
+    record.mutable_tenant_compaction()->set_tenant_id(tenant().id().value());
+    record.mutable_tenant_compaction()->set_compacted(bound.value());
+    record.mutable_tenant_compaction()->set_trimmed(bound.value());
     world_.Apply({record});
   }
 
   Revision AnyRevision() {
-    return random_.Between(std::max<Revision>(keyspace().trimmed(), 1), keyspace().revision());
+    return Revision(random_.Between((std::max<Revision>(keyspace().trimmed(), Revision(1))).value(),
+                                    keyspace().revision().value()));
   }
 
   static std::vector<Row> Expected(const State& state, const etcdserverpb::RangeRequest& request) {
@@ -145,7 +148,8 @@ class HistoryTest : public TenantWorld, public ::testing::WithParamInterface<uin
                       .with_previous = true,
                       .may_fragment = random_.OneIn(1, 2)};
     State state = states_.at(first);
-    for (Revision continued = 0, covered = first; watch.cursor.revision <= keyspace().revision();) {
+    for (Revision continued = Revision(0), covered = first;
+         watch.cursor.revision <= keyspace().revision();) {
       etcd::WatchEvents found(watch, /*fragment_bytes=*/60, continued);
       for (int64_t budget = 0; !found.Measure(keyspace(), budget = random_.Between(1, 12));) {
       }
@@ -157,13 +161,15 @@ class HistoryTest : public TenantWorld, public ::testing::WithParamInterface<uin
       ASSERT_TRUE(response.ParseFromString(message));
       for (const mvccpb::Event& event : response.events()) {
         const mvccpb::KeyValue& kv = event.kv();
-        ASSERT_TRUE(kv.mod_revision() > covered && kv.mod_revision() <= found.revision());
-        ASSERT_EQ(event.prev_kv().mod_revision(), state[kv.key()].modified);
-        state[kv.key()].modified = event.type() == mvccpb::Event::PUT ? kv.mod_revision() : 0;
+        ASSERT_TRUE(kv.mod_revision() > covered.value() &&
+                    kv.mod_revision() <= found.revision().value());
+        ASSERT_EQ(event.prev_kv().mod_revision(), state[kv.key()].modified.value());
+        state[kv.key()].modified =
+            Revision(event.type() == mvccpb::Event::PUT ? kv.mod_revision() : 0);
       }
       ASSERT_GT(found.end(), watch.cursor);
       watch.cursor = found.end();
-      continued = found.is_fragment() ? found.revision() : 0;
+      continued = found.is_fragment() ? found.revision() : Revision(0);
       covered = found.revision() - (found.is_fragment() ? 1 : 0);
     }
     for (const auto& [key, version] : states_.rbegin()->second) {
@@ -172,7 +178,7 @@ class HistoryTest : public TenantWorld, public ::testing::WithParamInterface<uin
   }
 
   Random random_{GetParam()};
-  std::map<Revision, State> states_ = {{1, {}}};
+  std::map<Revision, State> states_ = {{Revision(1), {}}};
 };
 
 TEST_P(HistoryTest, ReadsAndWatchesEqualTheModel) {
@@ -218,10 +224,10 @@ TEST_P(HistoryTest, APastReadOfAHotKeyTakesFewSteps) {
   }
   world_.GoOnFrom(Reload(world_.shared_image()));
   for (int i = 0; i < 100; ++i) {
-    const Revision revision = random_.Between(2, 2'000);
+    const Revision revision = Revision(random_.Between(2, 2'000));
     RangeReader reader(keyspace(), {"hot", ""}, Place::After(revision));
     ASSERT_TRUE(reader.Next());
-    EXPECT_EQ(reader.version()->value(), std::to_string(revision));
+    EXPECT_EQ(reader.version()->value(), std::to_string(revision.value()));
     EXPECT_LT(reader.steps(), 20);
   }
 }
