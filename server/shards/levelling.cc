@@ -6,6 +6,7 @@
 #include <numeric>
 #include <utility>
 
+#include "server/base/check.h"
 #include "server/commands/claims/hand_over.h"
 
 namespace kvorum::shards {
@@ -30,6 +31,8 @@ void Levelling::FindWeights() {
     return;
   }
   const LoadHints& load = *plan_.hints.load;
+  KVORUM_CHECK(load.rates.size() <= plan_.weights.size(), "topic {} has {} rates for {} partitions",
+               plan_.topic.id, load.rates.size(), plan_.weights.size());
   const double mean =
       std::accumulate(load.rates.begin(), load.rates.end(), 0.0) / plan_.topic.partition_count();
   if (!std::isnormal(mean)) {
@@ -56,6 +59,8 @@ void Levelling::FindFairWeights(const std::vector<int32_t>& orphans) {
     return;
   }
   for (const int32_t index : orphans) {
+    KVORUM_CHECK(plan_.owners[index] == kNoOwner, "the orphan {} of topic {} has an owner", index,
+                 plan_.topic.id);
     total += plan_.weights[index];
   }
   double level =
@@ -149,6 +154,8 @@ Share* Levelling::FindReceiver(const Shares& shares) {
 // Moves one partition from the largest share to the smallest, if that evens out the topic, or else
 // the nodes' totals. REQUIRES: all weights are equal.
 bool Levelling::LevelOnce() {
+  KVORUM_CHECK(!plan_.hints.load.has_value(), "topic {} is levelled by count although it has loads",
+               plan_.topic.id);
   Share* to = FindReceiver(plan_.takers);
   if (to == nullptr) {
     return false;
@@ -180,6 +187,7 @@ void Levelling::MoveToLevel(int32_t index, Share& from, Share& to, std::optional
 
 // Prefers to cancel a move in the opposite direction.
 int32_t Levelling::TakeCheapest(Share& from, BrokerId to) {
+  KVORUM_CHECK(!from.movable.empty(), "node {} has no partition to give", from.id);
   for (std::vector<int32_t>& moves = plan_.cancellable[{from.id, to}]; !moves.empty();
        moves.pop_back()) {
     if (from.movable.erase({MoveCost::kUnclaimed, -moves.back()}) > 0) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/base/check.h"
 #include "server/base/errors.h"
 #include "server/commands/brokers/leases.h"
 #include "server/commands/claims/hand_over.h"
@@ -240,6 +241,7 @@ void ShardManager::MarkTopicsOfLateNodes(TimePoint now) {
 
 void ShardManager::Describe(TimePoint now, const MetadataImage& committed,
                             v1::DataPlaneStatus& status) const {
+  KVORUM_CHECK(plan_.is_started(), "only a leader can describe the exclusive topics");
   AddDeclinedPartitions(committed, declines_, status);
   monitor_->Describe(now, committed, status);
 }

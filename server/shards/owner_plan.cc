@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/base/check.h"
 #include "server/commands/brokers/leases.h"
 #include "server/commands/claims/hand_over.h"
 #include "server/commands/claims/parking.h"
@@ -105,7 +106,10 @@ void OwnerPlan::FindTenures(const std::vector<LeaseHolder>& holders) {
     const Claim& claim = *next->value;
     Tenure& tenure = tenures[claim.partition];
     if (claim.topic_id == topic.id) {
-      tenure = std::ranges::lower_bound(holders, claim.lease, {}, &LeaseHolder::first)->second;
+      const auto holder = std::ranges::lower_bound(holders, claim.lease, {}, &LeaseHolder::first);
+      KVORUM_CHECK(holder != holders.end() && holder->first == claim.lease,
+                   "a claim on topic {} has the unknown lease {}", topic.id, claim.lease);
+      tenure = holder->second;
     }
     tenure.claim = &claim;
     if (tenure.holder != nullptr) {
@@ -186,6 +190,8 @@ void OwnerPlan::ChangeCount(Share& share, int32_t index, int32_t difference) {
   Shares& sorted = share.takes ? takers : reserves;
   auto entry = sorted.extract(&share);
   share.count += difference;
+  KVORUM_CHECK(share.count >= 0, "node {} loses partition {} of topic {}, but has none", share.id,
+               index, topic.id);
   share.weight += difference * weights[index];
   share.variance += variances.empty() ? 0 : difference * variances[index];
   share.broken_count += IsBroken(index) ? difference : 0;

@@ -10,6 +10,7 @@
 #include <tuple>
 
 #include "client/common/text/address_text.h"
+#include "server/base/check.h"
 #include "server/commands/brokers/leases.h"
 #include "server/commands/claims/hand_over.h"
 #include "server/commands/claims/parking.h"
@@ -134,6 +135,7 @@ void ServiceMonitor::NotePreparedStandby(TimePoint now, const PartitionKey& part
 
 void ServiceMonitor::NotePlan(TimePoint now, const Topic& topic, const TopicSettings& settings,
                               const Assignment& assignment) {
+  KVORUM_CHECK(topics_.contains(topic.id), "topic {} is not watched", topic.id);
   TopicState& state = topics_.at(topic.id);
   state.oversized = assignment.oversized;
   state.awaits_budget = assignment.awaits_budget && settings.moves_per_hour > 0;

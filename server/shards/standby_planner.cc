@@ -8,6 +8,7 @@
 #include <tuple>
 #include <utility>
 
+#include "server/base/check.h"
 #include "server/commands/brokers/leases.h"
 #include "server/commands/claims/topic_settings.h"
 
@@ -155,6 +156,8 @@ class StandbyPlanner {
   void Count(const Slot& slot, int32_t difference) {
     const Weight weight = difference * plan_.weights[slot.index];
     slot.standby->count += difference;
+    KVORUM_CHECK(slot.standby->count >= 0, "node {} loses a standby that it does not have",
+                 slot.standby->share->id);
     slot.standby->weight += weight;
     if (slot.owner != nullptr) {
       slot.owner->backups[slot.standby] += weight;
@@ -236,6 +239,8 @@ class StandbyPlanner {
 }  // namespace
 
 void PlanStandbys(OwnerPlan& plan) {
+  KVORUM_CHECK(plan.weights.size() == plan.owners.size(), "the owners of topic {} are not planned",
+               plan.topic.id);
   if (TopicSettings::Of(plan.image, plan.topic).has_standbys) {
     StandbyPlanner(plan).Plan();
   }

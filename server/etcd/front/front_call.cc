@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/base/check.h"
 #include "server/base/status_macros.h"
 #include "server/etcd/api/errors.h"
 
@@ -32,11 +33,22 @@ FrontCall::~FrontCall() {
   }
 }
 
-const tenants::Tenant& FrontCall::tenant() const {
-  return *context_.member.view.tenants->Find(grant_.tenant);
+CallSink& FrontCall::sink() const {
+  KVORUM_CHECK(!has_ended(), "the call {} has ended", serial_);
+  return *sink_;
 }
 
-const tenants::User& FrontCall::user() const { return *tenant().users->Find(grant_.principal); }
+const tenants::Tenant& FrontCall::tenant() const {
+  const tenants::Tenant* found = context_.member.view.tenants->Find(grant_.tenant);
+  KVORUM_CHECK(found != nullptr, "the call {} has outlived the tenant {}", serial_, grant_.tenant);
+  return *found;
+}
+
+const tenants::User& FrontCall::user() const {
+  const tenants::User* found = tenant().users->Find(grant_.principal);
+  KVORUM_CHECK(found != nullptr, "the call {} has outlived its user", serial_);
+  return *found;
+}
 
 absl::Status FrontCall::CheckRead(absl::FunctionRef<bool(const tenants::KeySet&)> is_permitted) {
   KVORUM_RETURN_IF_ERROR(context_.access.Check(grant_, /*writes=*/false));
@@ -159,6 +171,7 @@ void FrontCall::Finish(const absl::Status& status) {
 }
 
 void FrontCall::End(absl::StatusCode code) {
+  KVORUM_CHECK(!has_ended(), "the call {} ends twice", serial_);
   sink_ = nullptr;
   has_ended_.Set();
   if (write_cancelled_ != nullptr) {
@@ -180,7 +193,7 @@ void FrontCall::Schedule() {
 }
 
 void FrontCall::Reply(std::string message) {
-  sink_->Send(std::move(message));
+  sink().Send(std::move(message));
   Finish(absl::OkStatus());
 }
 

@@ -67,7 +67,7 @@ class FrontCall : public Call, public Task, public std::enable_shared_from_this<
   // Returns true if the gateway has ended the call, usually because the client has gone.
   bool was_cancelled() const { return was_cancelled_; }
   // These require that the call has not ended.
-  CallSink& sink() const { return *sink_; }
+  CallSink& sink() const;
   const tenants::Tenant& tenant() const;
   const tenants::Keyspace& keyspace() const { return tenant().keyspace; }
   etcdserverpb::ResponseHeader CurrentHeader() const;

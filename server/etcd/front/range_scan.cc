@@ -4,6 +4,7 @@
 #include <compare>
 #include <utility>
 
+#include "server/base/check.h"
 #include "server/metadata/tenants/range_reader.h"
 #include "server/metadata/tenants/work.h"
 
@@ -31,6 +32,9 @@ RangeScan::RangeScan(const RangeRequest& options, tenants::KeyRange range, tenan
       detail_(DetailOf(options)) {}
 
 bool RangeScan::Step(const tenants::Keyspace& keyspace, int64_t& budget) {
+  KVORUM_CHECK(tenants::CanReadAt(keyspace, place_),
+               "a scan at revision {} is below the trimmed revision {}", place_.revision,
+               keyspace.trimmed());
   if (phase_ == Phase::kCollecting && options_.count_only()) {
     BeginCounting(keyspace);
   }

@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "server/base/check.h"
+
 // NOLINTBEGIN(misc-no-recursion): protobuf limits the depth of a request to 100.
 namespace kvorum::etcd {
 
@@ -66,6 +68,8 @@ bool TxnResponse::Step(const tenants::Keyspace& keyspace, int64_t& budget) {
   } else {
     AppendBranch(txn_, response);
   }
+  KVORUM_CHECK(next_scan_ == scans_.size(), "a response has used {} of its {} reads", next_scan_,
+               scans_.size());
   budget -= operations_;
   scans_ = std::vector<RangeScan>();
   scanned_bytes_ = 0;

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "server/base/check.h"
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
 #include "server/etcd/api/errors.h"
@@ -265,6 +266,7 @@ class WatchCall final : public FrontCall {
   // Works on the response in progress. Returns false if the call has ended, or if it must wait for
   // the budget of responses, which the next tick checks again.
   bool ContinueEvents(int64_t& budget) {
+    KVORUM_CHECK(!marked_.empty(), "a response in progress has no marked watch");
     Watch& watch = *marked_.begin()->second;
     if (!events_->CanRead(keyspace())) {
       ++context().counters[grant().tenant].cancelled_watches;
@@ -338,6 +340,8 @@ class WatchCall final : public FrontCall {
 
   // Sends the periodic progress of the next watch. REQUIRES: the index is current.
   void NotifyNext(int64_t& budget) {
+    KVORUM_CHECK(context().watches.IsCurrent(grant().tenant),
+                 "progress would overtake events of the tenant {}", grant().tenant);
     const auto next = watches_.lower_bound(*next_notified_);
     --budget;
     if (next == watches_.end()) {

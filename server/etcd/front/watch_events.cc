@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/base/check.h"
 #include "server/etcd/front/response_parts.h"
 #include "server/etcd/front/wire.h"
 #include "server/metadata/tenants/range_reader.h"
@@ -89,6 +90,7 @@ bool WatchEvents::IsFull(tenants::Revision revision, size_t bytes) const {
 }
 
 bool WatchEvents::Measure(const tenants::Keyspace& keyspace, int64_t& budget) {
+  KVORUM_CHECK(CanRead(keyspace), "the watch {} measures trimmed changes", watch_.serial);
   if (is_measured_) {
     return true;
   }
@@ -115,6 +117,8 @@ bool WatchEvents::Measure(const tenants::Keyspace& keyspace, int64_t& budget) {
 }
 
 void WatchEvents::TakePart(const tenants::Keyspace& keyspace, int64_t& budget, std::string& out) {
+  KVORUM_CHECK(is_measured_ && CanRead(keyspace),
+               "the watch {} sends unmeasured or trimmed changes", watch_.serial);
   size_ -= encoded_.size();
   out += std::exchange(encoded_, {});
   if (!unencoded_.has_value()) {

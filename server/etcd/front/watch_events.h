@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "server/base/check.h"
 #include "server/etcd/front/watch.h"
 #include "server/metadata/tenants/keyspace.h"
 
@@ -26,11 +27,16 @@ class WatchEvents {
   bool Measure(const tenants::Keyspace& keyspace, int64_t& budget);
 
   // These require that the response is measured.
-  tenants::Place end() const { return end_; }  // the cursor of the next response
+
+  // Returns the cursor of the next response.
+  tenants::Place end() const {
+    KVORUM_CHECK(is_measured_, "the response of the watch {} has no end yet", watch_.serial);
+    return end_;
+  }
   bool is_fragment() const { return is_fragment_; }
   // Returns the last revision that the response covers.
   tenants::Revision revision() const {
-    return continued_ != tenants::kNoRevision || is_fragment_ ? last_ : end_.revision - 1;
+    return continued_ != tenants::kNoRevision || is_fragment_ ? last_ : end().revision - 1;
   }
   // Returns the encoded size of the events that have not been taken.
   size_t size() const { return size_; }

@@ -48,14 +48,15 @@ class WatchIndex::OfTenant final : public Task, public std::enable_shared_from_t
       SkipToEnd();
     }
     const Key key = KeyOf(watch);
-    watches_.emplace(key, &watch);
+    const bool is_new = watches_.emplace(key, &watch).second;
+    KVORUM_CHECK(is_new, "the watch {} is already idle", watch.serial);
     ++prefix_lengths_[{std::get<0>(key), std::get<1>(key).size()}];
     watch.state = Watch::State::kIdle;
   }
 
   void Remove(const Watch& watch) {
     const auto at = watches_.find(KeyOf(watch));
-    KVORUM_CHECK(at != watches_.end(), "the watch {} is not idle", watch.serial);
+    KVORUM_CHECK(at != watches_.end(), "the watch {} is not in the index", watch.serial);
     Erase(at);
   }
 
@@ -202,6 +203,9 @@ class WatchIndex::OfTenant final : public Task, public std::enable_shared_from_t
 };
 
 void WatchIndex::Add(TenantId tenant, tenants::Revision revision, Watch& watch) {
+  KVORUM_CHECK(watch.cursor.revision > revision,
+               "the watch {} becomes idle at revision {}, before the end of {}", watch.serial,
+               watch.cursor.revision, revision);
   std::shared_ptr<OfTenant>& idle = tenants_[tenant];
   if (idle == nullptr) {
     idle = std::make_shared<OfTenant>(tenant, scheduler_);
@@ -210,6 +214,7 @@ void WatchIndex::Add(TenantId tenant, tenants::Revision revision, Watch& watch) 
 }
 
 void WatchIndex::Remove(TenantId tenant, const Watch& watch) {
+  KVORUM_CHECK(watch.state == Watch::State::kIdle, "the watch {} is not idle", watch.serial);
   OfTenant& idle = *tenants_.at(tenant);
   idle.Remove(watch);
   if (idle.empty()) {
