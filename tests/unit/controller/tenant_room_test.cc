@@ -1,12 +1,13 @@
 // How the leader shares memory among tenants.
 
+#include "server/controller/tenants/tenant_room.h"
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <string>
 #include <vector>
 
-#include "server/controller/tenants/tenant_room.h"
 #include "server/metadata/tenants/memory_use.h"
 #include "tests/unit/commands/tenant_world.h"
 
