@@ -74,6 +74,10 @@ void MetadataDelta::ReplayFeatureLevel(const v1::FeatureLevelRecord& record, Off
       Get<RequestsImage>().HasOwners()) {
     Change<RequestsImage>().DropOwners();
   }
+  if (Get<FeaturesImage>().metadata_level() < kTenantIsolationLevel &&
+      Get<SessionsImage>().longest_ttl_ms() != 0) {
+    Change<SessionsImage>().DropLongestTtl();
+  }
   const bool matches_ranges = Get<FeaturesImage>().metadata_level() >= kAclRangesLevel;
   if (Get<AclsImage>().matches_ranges != matches_ranges) {
     Change<AclsImage>().matches_ranges = matches_ranges;

@@ -16,7 +16,6 @@
 #include "server/commands/features/kafka_levels.h"
 #include "server/commands/partitions/rule_changes.h"
 #include "server/commands/policies/policy_check.h"
-#include "server/commands/sessions/locks.h"
 #include "server/commands/voters/kraft_voters.h"
 #include "server/metadata/common/request_checks.h"
 #include "server/metadata/kafka_features.h"
@@ -197,11 +196,6 @@ absl::StatusOr<CommandResult<v1::UpdateFeaturesResponse>> Execute(
       v1::FeatureLevelRecord& record = *result.records.emplace_back().mutable_feature_level();
       record.set_name(item.name());
       record.set_level(item.level());
-      if (item.name() == kMetadataVersionFeature) {
-        if (auto dropped = DropLongestTtl(context.image, item.level())) {
-          private_records.push_back(*std::move(dropped));
-        }
-      }
     }
     *item_result.mutable_status() = ToItemStatus(status);
   }

@@ -74,17 +74,6 @@ v1::MetadataRecord EndLockWait(const CommandContext& context) {
   return NextGrantRecord(context, /*ttl_ms=*/0);
 }
 
-std::optional<v1::MetadataRecord> DropLongestTtl(const MetadataImage& image, int32_t level) {
-  if (level >= kTenantIsolationLevel || image.sessions().longest_ttl_ms() == 0) {
-    return std::nullopt;
-  }
-  const v1::LockNumberRecord& last = *image.sessions().last_grant;
-  v1::MetadataRecord record;
-  record.mutable_lock_number()->set_lock_number(last.lock_number() + 1);
-  record.mutable_lock_number()->set_generation(last.generation());
-  return record;
-}
-
 absl::StatusOr<CommandResult<v1::AcquireLockResponse>> AcquireLock(
     const CommandContext& context, const v1::AcquireLockRequest& request, bool is_willing_to_wait) {
   KVORUM_ASSIGN_OR_RETURN(const v1::SessionRecord* session,

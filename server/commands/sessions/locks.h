@@ -16,9 +16,6 @@ int64_t NextLockNumber(const CommandContext& context);
 
 v1::MetadataRecord EndLockWait(const CommandContext& context);
 
-// Returns the record that removes the longest time to live if `level` cannot store it.
-std::optional<v1::MetadataRecord> DropLongestTtl(const MetadataImage& image, int32_t level);
-
 // Grants the lock if it is free and no session is ahead in its queue. Otherwise returns lock number
 // 0, and queues the session if `is_willing_to_wait`. Produces no records if the session already
 // holds or awaits the lock. Fails with SESSION_EXPIRED, NOT_A_LOCK, INVALID_REQUEST or any error of

@@ -80,6 +80,14 @@ void SessionsImage::Replay(const v1::LockNumberRecord& record, Offset offset) {
   state_hash += EntityHash(v1::MetadataRecord::kLockNumber, record);
 }
 
+void SessionsImage::DropLongestTtl() {
+  auto without = std::make_shared<v1::LockNumberRecord>(*last_grant);
+  without->clear_longest_ttl_ms();
+  state_hash += EntityHash(v1::MetadataRecord::kLockNumber, *without) -
+                EntityHash(v1::MetadataRecord::kLockNumber, *last_grant);
+  last_grant = std::move(without);
+}
+
 bool SessionsImage::Cursor::Next(v1::MetadataRecord& record) {
   if (grant == nullptr) {
     return rest.Next(record);

@@ -45,6 +45,9 @@ struct SessionsImage {
     return last_grant == nullptr ? 0 : last_grant->longest_ttl_ms();
   }
 
+  // Forgets the longest time to live, for a downgrade. REQUIRES: longest_ttl_ms() != 0.
+  void DropLongestTtl();
+
   void Replay(const v1::SessionRecord& record, Offset offset);
   void Replay(const v1::RemoveSessionRecord& record, Offset offset);
   void Replay(const v1::LockNumberRecord& record, Offset offset);

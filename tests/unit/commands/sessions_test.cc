@@ -92,6 +92,7 @@ TEST_F(SessionsTest, AnEntryGoesWithTheSessionThatWroteItLast) {
 }
 
 TEST_F(SessionsTest, WhatHasEndedLeavesTheStateHashAsItWas) {
+  Close(Open());  // its time to live stays stored as the longest
   const uint64_t before = world_.image().StateHash();
   const std::string session = Open();
   ASSERT_TRUE(Put(session, "k").ok());
@@ -189,7 +190,9 @@ TEST_F(SessionsTest, NumbersGrowOverEachRestoreOfOneBackup) {
     world_.GoOnFrom(restored);
     ++generation_;
     wall_ms_ += passed_ms;
-    EXPECT_EQ(Acquire(Open()), 0) << "a holder from after the backup may still run";
+    const std::string early = Open();
+    EXPECT_EQ(Acquire(early), 0) << "a holder from after the backup may still run";
+    Close(early);
     v1::CloseSessionRequest lost_sessions;
     lost_sessions.set_lost_sessions(true);
     ASSERT_TRUE(Applied(Execute(Context(), lost_sessions)).ok());
