@@ -90,17 +90,11 @@ bool IdentityClaim::KnowsThisDisk(const ReplicaKey& other) const {
 
 bool IdentityClaim::CanConfirm() const {
   size_t knowing = 0;  // other voters that have recorded this directory
-  size_t early = 0;    // those of them that cannot have been confirmed without it
   bool has_confirmed_peer = false;
   for (const ReplicaKey& other : others_) {
     if (KnowsThisDisk(other)) {
-      const ClaimAnswer& answer = answers_.at(other);
-      bool is_early =
-          answer.place == ClaimAnswer::Place::kYours && !answer.came_late && !wanted_.came_late;
-      KVORUM_MUTANT(BornByMajority, is_early = true);
-      has_confirmed_peer |= answer.state == ClaimState::kConfirmed;
+      has_confirmed_peer |= answers_.at(other).state == ClaimState::kConfirmed;
       ++knowing;
-      early += is_early ? 1 : 0;
     } else if (!silent_.contains(other)) {
       return false;
     }
@@ -112,7 +106,8 @@ bool IdentityClaim::CanConfirm() const {
   // `half` other voters and this one form a majority. Any set of `half` other voters intersects any
   // set of `others_.size() + 1 - half`.
   const size_t half = (others_.size() + 1) / 2;
-  return knowing == others_.size() || early >= half || knowing >= others_.size() + 1 - half;
+  KVORUM_MUTANT(BornByMajority, return knowing >= half);
+  return knowing >= others_.size() + 1 - half;
 }
 
 void IdentityClaim::Decide() {
