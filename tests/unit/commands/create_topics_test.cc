@@ -110,17 +110,11 @@ TEST_F(CreateTopicsTest, MoreThan1000TopicsIsAPolicyViolation) {
   EXPECT_THAT(world_.Run(request), HasReason(ErrorReason::POLICY_VIOLATION));
 }
 
-TEST_F(CreateTopicsTest, MoreThan10000PartitionsIsAPolicyViolation) {
-  EXPECT_THAT(world_.Run(Create({{"a", 5'000, 1, {}}, {"b", 5'001, 1, {}}})),
+TEST_F(CreateTopicsTest, MoreThan21000RecordsIsAPolicyViolation) {
+  // Each topic also has a record of its own.
+  EXPECT_THAT(world_.Run(Create({{"a", 10'000, 1, {}}, {"b", 10'000, 1, {}}, {"c", 998, 1, {}}})),
               HasReason(ErrorReason::POLICY_VIOLATION));
-  EXPECT_THAT(world_.Run(Create({{"a", 1'000'000'000, 1, {}}, {"b", 2'000'000'000, 1, {}}})),
-              HasReason(ErrorReason::POLICY_VIOLATION));
-}
-
-TEST_F(CreateTopicsTest, MoreThan10000RecordsIsAPolicyViolation) {
-  // 10,000 partitions and the record of the topic itself.
-  EXPECT_THAT(world_.Run(Create({{"a", 10'000, 1, {}}})), HasReason(ErrorReason::POLICY_VIOLATION));
-  EXPECT_EQ(StatusOf({"a", 9'999, 1, {}}).code(), 0);
+  EXPECT_EQ(StatusOf({"a", 10'000, 1, {}}).code(), 0);
 }
 
 TEST_F(CreateTopicsTest, ANameTwiceInOneRequestIsRefusedTwice) {

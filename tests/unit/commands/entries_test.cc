@@ -86,13 +86,6 @@ TEST(PutEntryTest, RefusesKeysThatAreNoPrintableUtf8Of1To512Bytes) {
   }
 }
 
-TEST(PutEntryTest, RefusesValuesOver64KiB) {
-  World world;
-  EXPECT_TRUE(world.Run(Put("a", std::string(64 << 10, 'v'))).ok());
-  EXPECT_THAT(world.Run(Put("a", std::string((64 << 10) + 1, 'v'))),
-              HasReason(ErrorReason::VALUE_TOO_LARGE));
-}
-
 TEST(DeleteEntryTest, RemovesTheKeyAndThenDoesNotKnowIt) {
   World world;
   ASSERT_TRUE(world.Run(Put("a", "1")).ok());

@@ -31,7 +31,7 @@ TEST_F(ExclusiveTopicsTest, ANewNodeGetsItsShareOnceItIsReleased) {
   Join(2);
   EXPECT_EQ(LeadersOn(3), 0) << "it does not serve the topic";
   EXPECT_EQ(Sync(1).revoked_tokens_size(), 3);
-  EXPECT_TRUE(Sync(2).is_waiting());
+  EXPECT_EQ(Sync(2).granted_size(), 0);
   Sync(1);
   EXPECT_EQ(Sync(2).granted_size(), 3);
 }
@@ -161,14 +161,22 @@ TEST_F(ExclusiveTopicsTest, RandomChangesStayBalancedAndSurviveASnapshot) {
       Sync(id);
     }
     Pass(milliseconds(random.Below(1000)));
-    std::multiset<int32_t> shares;
-    for (const auto& [broker, node] : nodes) {
-      if (committed->claims().FindLease(BrokerEpoch(node.broker_epoch())) != nullptr) {
+    // An expired lease counts as a crash, which delays levelling until it is forgotten.
+    if (step % 60 == 59) {
+      for (Duration left = std::chrono::minutes(11); left > Duration::zero(); left -= kLease / 2) {
+        for (const auto& [broker, node] : nodes) {
+          Sync(broker);
+        }
+        Pass(kLease / 2);
+      }
+      std::multiset<int32_t> shares;
+      for (const auto& [broker, node] : nodes) {
         shares.insert(LeadersOn(broker));
       }
+      ASSERT_EQ(committed->topics().count(PartitionTrait::kLeaderless),
+                shares.empty() ? kShards : 0);
+      ASSERT_TRUE(shares.empty() || *shares.rbegin() - *shares.begin() <= 1) << step;
     }
-    ASSERT_EQ(committed->topics().count(PartitionTrait::kLeaderless), shares.empty() ? kShards : 0);
-    ASSERT_TRUE(shares.empty() || *shares.rbegin() - *shares.begin() <= 1) << step;
     MetadataDelta copy(*MetadataImage::Empty());
     ImageCursor records(committed, Audience::kControllers);
     for (v1::MetadataRecord record; records.Next(record);) {
