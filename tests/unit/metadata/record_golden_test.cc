@@ -63,6 +63,16 @@ void AddTenantSamples(std::map<std::string, v1::MetadataRecord>& samples) {
           changes { revision: 4 index: 1 before { key: "b" } is_deletion: true } })"},
       {"tenant_purge", "tenant_purge { tenant_id: 7 count: 10000 }"},
       {"etcd_member", R"(etcd_member { node_id: 1 url: "http://one:2379" })"},
+      {"tenant_with_users",
+       R"(tenant { id: 7 port: 2401 client_ca: "pem" requires_certificate: true auth_changes: 3
+          bindings { principal: "User:app" only_roles: true roles: "reader" is_local: true
+                     password { bcrypt: "hash" first_version: 5 } }
+          roles { name: "reader"
+                  permissions { key: "a" range_end: "b" reads: true writes: true } } })"},
+      {"tenant_revision_slice",
+       "tenant_revision { tenant_id: 7 revision: 81 change_count: 2000 remaining: 5 }"},
+      {"tenant_trim_slice", "tenant_compaction { tenant_id: 7 trimmed: 40 max_drops: 2000 }"},
+      {"etcd_member_with_offset", "etcd_member { node_id: 1 port_offset: 100 }"},
       {"write_reason_of_tenant",
        "write_reason { outcome { process: 1 batch: 2 index: 3 revision: 4 steps: [1, 0, 5] } }"}};
   for (const auto& [name, text] : texts) {
@@ -305,6 +315,7 @@ std::map<std::string, v1::MetadataRecord> SampleRecords() {
   samples["remove_session"].mutable_remove_session()->set_session_id(session.session_id());
   samples["lock_number"].mutable_lock_number()->set_lock_number(1'700'000'000'000'000);
   samples["lock_number"].mutable_lock_number()->set_generation(99);
+  samples["longest_ttl"].mutable_lock_number()->set_longest_ttl_ms(60'000);
   samples["block"].mutable_block()->set_principal("User:alice");
   samples["block"].mutable_block()->add_acl_ids("0123456789abcdef");
   samples["remove_block"].mutable_remove_block()->set_principal("User:alice");
