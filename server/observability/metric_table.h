@@ -107,6 +107,8 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
      "EventQueueTimeMs"},
     {"kvorum_loop_busy_seconds_total", kCounter, "loop", "Time that an event loop was busy",
      "EventQueueProcessingTimeMs"},
+    {"kvorum_loop_long_turns_total", kCounter, "milliseconds",
+     "Turns of the node loop that took at least this CPU time", ""},
     {"kvorum_kafka_connections", kGauge, "", "Open connections to the Kafka listener", ""},
     {"kvorum_kafka_tls_handshake_failures_total", kCounter, "",
      "Connections to the Kafka listener whose TLS handshake or certificate was refused", ""},

@@ -361,6 +361,10 @@ void AddNode(NodeRunner& runner, MetricSnapshot& page) {
     page.Add("kvorum_loop_busy_seconds_total", std::chrono::duration<double>(busy).count(),
              {{"loop", loop}});
   }
+  for (size_t i = 0; i < EventLoop::kLongTurnMillis.size(); ++i) {
+    page.Add("kvorum_loop_long_turns_total", ToDouble(runner.long_turns(i)),
+             {{"milliseconds", std::to_string(EventLoop::kLongTurnMillis[i])}});
+  }
 }
 
 }  // namespace kvorum

@@ -3,6 +3,7 @@
 #include <pthread.h>
 
 #include <algorithm>
+#include <ctime>
 #include <utility>
 
 #include "server/runtime/clock.h"
@@ -11,6 +12,17 @@ namespace kvorum {
 namespace {
 
 constexpr size_t kMaxThreadNameLength = 15;  // pthread_setname_np's limit
+
+// Returns this thread's CPU time. It can be 1 ms old, because reading it takes a system call.
+Duration RecentCpuTime(TimePoint now) {
+  thread_local TimePoint expiry{};
+  thread_local timespec cpu{};
+  if (now >= expiry) {
+    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &cpu);
+    expiry = now + std::chrono::milliseconds(1);
+  }
+  return std::chrono::seconds(cpu.tv_sec) + std::chrono::nanoseconds(cpu.tv_nsec);
+}
 
 }  // namespace
 
@@ -38,7 +50,11 @@ EventLoop::Turn::Turn(EventLoop& loop, bool may_borrow)
     : loop_(loop),
       is_borrowed_(may_borrow && loop.mailbox_.TryBorrow()),
       now_(is_borrowed_ ? ReadClock() : Now()),
-      may_run_(is_borrowed_) {}
+      may_run_(is_borrowed_) {
+  if (is_borrowed_) {
+    loop_.cpu_before_turn_ = RecentCpuTime(now_.now);
+  }
+}
 
 EventLoop::Turn::~Turn() {
   if (is_borrowed_) {
@@ -76,6 +92,11 @@ void EventLoop::EndTurn(Now now) {
   const Duration took = ReadSteadyTime() - now.now;
   busy_time_.store(busy_time_.load(std::memory_order_relaxed) + took.count(),
                    std::memory_order_relaxed);
+  const Duration cpu = RecentCpuTime(now.now + took) - cpu_before_turn_;
+  for (size_t i = 0; i < long_turns_.size() && cpu >= std::chrono::milliseconds(kLongTurnMillis[i]);
+       ++i) {
+    ++long_turns_[i];
+  }
 }
 
 void EventLoop::Run() {
@@ -90,6 +111,7 @@ void EventLoop::Run() {
         {.client_lane = takes_client, .client_left = queued_tasks(), .deadline = deadline}, urgent_,
         arrived_);
     const Now now = ReadClock();
+    cpu_before_turn_ = RecentCpuTime(now.now);
     for (OwnedTask& next : arrived_) {
       QueueOf(next.lane).Push(now.now, next.owner, std::move(next.task));
     }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <string>
@@ -43,6 +44,7 @@ class EventLoop {
   static constexpr Duration kMaxClientTime = std::chrono::milliseconds(10);
   // The same time for a lane that several owners are using.
   static constexpr Duration kMaxContendedTime = std::chrono::milliseconds(2);
+  static constexpr std::array kLongTurnMillis = {6, 12, 18, 25, 50, 100, 200, 400, 800};
 
   // One turn for several tasks of one caller. If the loop is asleep they run on the calling thread,
   // and the turn ends with this object; otherwise they are posted. Their order is kept either way.
@@ -85,6 +87,8 @@ class EventLoop {
 
   // How long it has been in turns since its start, whichever thread ran them. Any thread.
   Duration busy_time() const { return Duration(busy_time_.load(std::memory_order_relaxed)); }
+  // Returns the number of turns whose CPU time reached kLongTurnMillis[index]. Any thread.
+  int64_t long_turns(size_t index) const { return long_turns_[index]; }
   size_t waiting_client_tasks() { return mailbox_.waiting_client_tasks(); }
 
   // Accepts nothing any more, runs what was accepted, and joins the thread. Idempotent; not from
@@ -105,6 +109,8 @@ class EventLoop {
   std::thread thread_;
   LoopDriver* driver_ = nullptr;              // set before the thread starts
   std::atomic<Duration::rep> busy_time_ = 0;  // written in turns, so by one thread at a time
+  std::array<std::atomic<int64_t>, kLongTurnMillis.size()> long_turns_{};
+  Duration cpu_before_turn_{};  // of the thread that runs the turn
 
   // Loop thread only.
   std::vector<Task> urgent_;

@@ -110,6 +110,7 @@ class NodeRunner : public PeerResponses,
 
   // How busy the node's loop is: time spent in it, and requests of clients in its queue.
   Duration busy_time() const { return loop_.busy_time(); }
+  int64_t long_turns(size_t index) const { return loop_.long_turns(index); }
   size_t waiting_requests() { return loop_.waiting_client_tasks(); }
 
   // Lists the shared resources of this controller for its metrics.

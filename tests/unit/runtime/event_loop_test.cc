@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <ctime>
 #include <functional>
 #include <future>
 #include <thread>
@@ -339,6 +340,20 @@ TEST(EventLoopTest, KnowsHowLongItWasBusyOnWhicheverThread) {
   loop.RunOrPost(work);
   loop.Stop();
   EXPECT_GE(loop.busy_time(), kWork);
+}
+
+TEST(EventLoopTest, CountsLongTurnsByTheirCpuTime) {
+  FakeDriver driver;
+  EventLoop loop("test", {});
+  loop.Start(driver);
+  loop.Post([](Now) {
+    const std::clock_t end = std::clock() + CLOCKS_PER_SEC / 100;
+    while (std::clock() < end) {
+    }
+  });
+  loop.Stop();
+  EXPECT_EQ(loop.long_turns(0), 1);
+  EXPECT_EQ(loop.long_turns(EventLoop::kLongTurnMillis.size() - 1), 0);
 }
 
 TEST(ClockTest, DeadlineFarAwayIsNone) {
