@@ -78,7 +78,6 @@ void ReadPlainRange(const PlainKeys& keys, const RangeRequest& range,
   for (mvccpb::KeyValue& version : found) {
     if (range.keys_only()) {
       version.clear_value();
-      version.clear_lease();
     }
     *response.add_kvs() = std::move(version);
   }
