@@ -154,6 +154,10 @@ class TransactionPlan {
   }
 
   absl::Status Take(std::vector<v1::MetadataRecord> records) {
+    // Private records must end their batch, and only a change of kraft.version has one.
+    if (!records.empty() && !plan_.records.empty() && IsPrivate(plan_.records.back())) {
+      return InvalidRequest("a change of kraft.version must be the last operation");
+    }
     std::move(records.begin(), records.end(), std::back_inserter(plan_.records));
     return CheckRecordCount(plan_.records.size());
   }

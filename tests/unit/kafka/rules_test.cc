@@ -117,6 +117,29 @@ TEST_F(KafkaRulesTest, FeaturesStayWithinWhatBrokersCanLoad) {
   EXPECT_THAT(SetLevel(kKafkaVersionFeature, 25), ItemIsOk());
 }
 
+TEST_F(KafkaRulesTest, AChangeOfKraftVersionMustEndItsTransaction) {
+  EnableWithBrokers();
+  v1::MetadataRecord with_static_quorum;
+  *with_static_quorum.mutable_kafka_cluster() = *world_.image().kafka().cluster;
+  with_static_quorum.mutable_kafka_cluster()->add_kraft_voters()->set_node_id(9001);
+  world_.Apply({with_static_quorum});
+  world_.voters()[0].profile = KafkaProfile{.directory_id = *Uuid::FromBytes("0123456789abcdef")};
+
+  v1::CommitRequest request;
+  auto& update = *request.add_operations()->mutable_update_features()->add_updates();
+  update.set_name(kKraftVersionFeature);
+  update.set_level(1);
+  update.set_upgrade_type(v1::FEATURE_UPGRADE_TYPE_UPGRADE);
+  ASSERT_EQ(world_.Plan(request).value().records.size(), 1U);
+  auto& topic = *request.add_operations()->mutable_create_topics()->add_topics();
+  topic.set_name("t");
+  topic.set_partition_count(1);
+  topic.set_replication_factor(3);
+  EXPECT_THAT(world_.Plan(request), HasReason(ErrorReason::INVALID_REQUEST));
+  request.mutable_operations()->SwapElements(0, 1);
+  EXPECT_TRUE(world_.Plan(request).ok());
+}
+
 TEST_F(KafkaRulesTest, ALevelThatChangedTheRecordsIsNeverUndone) {
   EnableWithBrokers();
   const auto refused = ItemHasReason(ErrorReason::INVALID_UPDATE_VERSION);
