@@ -2,6 +2,7 @@
 
 #include <asio/post.hpp>
 #include <optional>
+#include <span>
 #include <utility>
 
 #include "server/base/errors.h"
@@ -9,10 +10,11 @@
 namespace kvorum::http {
 
 Connection::Connection(asio::ip::tcp::socket socket, SslHandle tls, Session::Context context,
-                       Buffers& buffers, Callbacks callbacks)
+                       Buffers& buffers, ReadQueue& reads, Callbacks callbacks)
     : stream_(std::move(socket), std::move(tls)),
       context_(std::move(context)),
       buffers_(buffers),
+      reads_(reads),
       callbacks_(std::move(callbacks)) {
   context_.on_output = [this] { ScheduleFlush(); };
   stream_.EnableDuplex(kMaxUnsentBytes);
@@ -32,14 +34,26 @@ void Connection::OnReady() {
     return Close(MessageOf(status));
   }
   first_bytes_timer_.Restart();
-  Read();
+  QueueRead();
+}
+
+// The ports get equal time. On one port, small requests do not wait behind bulky connections.
+void Connection::QueueRead() {
+  is_reading_ = true;
+  reads_.Add(2 * static_cast<uint64_t>(context_.peer.port) + (is_bulky_ ? 1 : 0),
+             [this, self = shared_from_this()](Now) { Read(); });
 }
 
 void Connection::Read() {
-  const std::optional<size_t> size = stream_.ReadSome(buffers_.input);
+  constexpr size_t kBulkyBytes = size_t{8} << 10;
+  is_reading_ = false;
+  const std::span<char> buffer = buffers_.input;
+  const std::optional<size_t> size =
+      stream_.ReadSome(is_bulky_ ? buffer : buffer.first(kBulkyBytes));
   if (!size.has_value()) {
     return Close(stream_.tls_error());
   }
+  is_bulky_ = *size == 0 ? is_bulky_ : *size >= kBulkyBytes;
   if (*size > 0 && !has_ended_) {
     Receive({buffers_.input.data(), *size});
   }
@@ -53,10 +67,7 @@ void Connection::ReadWhenWanted() {
     return;
   }
   is_reading_ = true;
-  stream_.WaitToRead([this, self = shared_from_this()](bool ok) {
-    is_reading_ = false;
-    ok ? Read() : Close("");
-  });
+  stream_.WaitToRead([this, self = shared_from_this()](bool ok) { ok ? QueueRead() : Close(""); });
 }
 
 void Connection::Receive(std::string_view bytes) {

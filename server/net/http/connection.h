@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "server/net/http/read_queue.h"
 #include "server/net/http/session.h"
 #include "server/net/stream.h"
 
@@ -35,7 +36,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   // `tls` is null for plaintext.
   Connection(asio::ip::tcp::socket socket, SslHandle tls, Session::Context context,
-             Buffers& buffers, Callbacks callbacks);
+             Buffers& buffers, ReadQueue& reads, Callbacks callbacks);
 
   void Start();
   void Tick(TimePoint now);
@@ -52,6 +53,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
  private:
   void OnReady();
+  void QueueRead();
   void Read();
   void ReadWhenWanted();
   void Receive(std::string_view bytes);
@@ -65,13 +67,15 @@ class Connection : public std::enable_shared_from_this<Connection> {
   net::Stream stream_;
   Session::Context context_;
   Buffers& buffers_;
+  ReadQueue& reads_;
   const Callbacks callbacks_;
   std::unique_ptr<Session> session_;  // null until the protocol is known, and after the end
   std::string first_bytes_;           // too few to tell the protocol
   std::string unsent_;                // that the socket has not accepted
   std::string problem_;
   size_t reserved_bytes_ = 0;
-  bool is_reading_ = false;
+  bool is_reading_ = false;  // it waits for input, or in `reads_`
+  bool is_bulky_ = true;     // its last read was large, or it is new
   bool is_flush_scheduled_ = false;
   bool is_blocked_ = false;  // a write waits for the socket
   bool has_ended_ = false;   // the session is over, and input is discarded

@@ -251,7 +251,7 @@ class Server::Loop {
         Session::Context{.handler = handler,
                          .limits = options_.limits,
                          .peer = {.address = at->address, .port = at->rules->port.label}},
-        buffers_,
+        buffers_, reads_,
         Connection::Callbacks{
             .on_ready = [this, at](Peer& peer) { return Identify(*at, peer); },
             .reserve = [this, at](size_t bytes) { return Reserve(*at, bytes); },
@@ -360,6 +360,7 @@ class Server::Loop {
   net::Admission admission_;
   Connection::Buffers buffers_;
   asio::io_context io_{1};
+  ReadQueue reads_{io_};
   asio::steady_timer tick_timer_{io_};
   ListeningSockets main_sockets_;
   std::map<uint16_t, OpenPort> ports_;  // that are served, by number

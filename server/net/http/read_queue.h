@@ -1,0 +1,34 @@
+#pragma once
+
+#include <asio/io_context.hpp>
+#include <chrono>
+#include <cstdint>
+
+#include "server/base/time.h"
+#include "server/runtime/fair_queue.h"
+
+namespace kvorum::http {
+
+// Holds the connections that have input. A read includes parsing the requests that it completes, so
+// reading all connections in one turn would let a client with many of them stop the loop. Only the
+// server's loop may use it.
+class ReadQueue {
+ public:
+  // No further read begins in a turn after this time.
+  static constexpr Duration kMaxTimePerTurn = std::chrono::milliseconds(2);
+
+  explicit ReadQueue(asio::io_context& io) : io_(io) {}
+
+  // Runs `read` in a later turn. Groups get equal time, however many reads each has queued.
+  void Add(uint64_t group, kvorum::Task read);
+
+ private:
+  void ScheduleTurn();
+  void RunTurn();
+
+  asio::io_context& io_;
+  FairQueue reads_{/*pauses=*/false};
+  bool is_turn_scheduled_ = false;
+};
+
+}  // namespace kvorum::http
