@@ -3,8 +3,8 @@
 
 Usage: safe_defaults_test.py BIN_DIR [unittest arguments]
 
-It runs in a network namespace of its own, and therefore needs root. If OLD_BIN_DIR names the programs of 0.6.0, they run
-each set-up before its upgrade. Otherwise the current programs do, with the settings that were then the defaults.
+It runs in a network namespace of its own, and therefore needs root. If OLD_BIN_DIR names the programs of 0.6.0, they
+run each set-up before its upgrade. Otherwise the current programs do, with the settings that were then the defaults.
 """
 import os
 import shutil
@@ -212,6 +212,8 @@ class AccessTest(SiteTest):
         site.init()
         self.assert_fails(site.set_password("create", "secret"), "controller 2 must not hold")
         site.ctl("tenant", "create", "app", ANONYMOUS)
+        self.assertIn("trusted-network", call_etcd(site.etcd(2), "auth/user/add", name="a", password="b")["message"])
+        self.assert_fails(site.try_ctl("tenant", "alter", "app", "--require-certificate"), "controller 2 must not hold")
         site.nodes[2].stop()
         site.start(2, TRUSTED)
         observer = "--observer", f"--quorum-bootstrap-servers={site.listeners['controller'][2]}"
@@ -234,7 +236,8 @@ class AccessTest(SiteTest):
         self.assert_stops(site.launch(3, *observer), "trusted-network = true")
         site.discard(3)
         site.start(4)
-        self.assert_fails(site.try_shell(f"kvorumctl --endpoints {site.addresses[4]} cluster init --from-backup backup"),
+        restore = f"kvorumctl --endpoints {site.addresses[4]} cluster init --from-backup backup"
+        self.assert_fails(site.try_shell(restore),
                           "trusted-network = true")
         self.assert_fails(site.try_shell(f"kvorumctl --endpoints {site.addresses[2]} --timeout 5s quorum add-voter "
                                          f"--node-id 4 --at {site.addresses[4]}"), "")

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/base/mutants.h"
+#include "server/commands/tenants/tenant_credentials.h"
 #include "server/commands/tenants/tenant_outcome.h"
 #include "server/commands/tenants/tenant_writes.h"
 #include "server/metadata/tenants/work.h"
@@ -111,6 +112,11 @@ int64_t TenantDuty::ExecuteWrite(Now now, const v1::ForwardWritesRequest& reques
   rules.has_memory = tenant == nullptr || room_.MayGrow(*plan_.latest(), *tenant);
   tenants::WriteDecision decision =
       tenants::DecideWrite(*plan_.latest(), generation_, rules, write);
+  // An exposed controller would stop when it applies the credential.
+  if (write.has_auth() && AddsFirstCredential(plan_.latest()->tenants(), {decision.record}) &&
+      plan_.log().FindExposedNode().has_value()) {
+    decision = {.error = v1::TENANT_ERROR_CONTROLLER_OPEN, .work = decision.work};
+  }
   decision.outcome.set_process(request.process());
   decision.outcome.set_batch(request.batch());
   decision.outcome.set_index(index);

@@ -107,6 +107,11 @@ absl::Status ToStatus(v1::TenantError error) {
       return absl::FailedPreconditionError(
           "kvorum: users and roles need metadata level 12, and a port that the tenant does not "
           "share; run `kvorumctl tenant alter NAME --port PORT`, or use `kvorumctl tenant bind`");
+    case v1::TENANT_ERROR_CONTROLLER_OPEN:
+      return absl::FailedPreconditionError(
+          "kvorum: the tenant cannot have users, because a controller's other ports would show its "
+          "data without a login; the controllers need TLS and `authorization = \"on\"`, or "
+          "`trusted-network = true`");
     case v1::TENANT_ERROR_TOO_MANY_USERS:
       return absl::ResourceExhaustedError(std::string("kvorum: ") + tenants::kUserLimitsText);
     default:

@@ -278,9 +278,8 @@ v1::ThingChange ChangeOf(const v1::RemoveTenantRecord& record) {
 }
 
 bool HasCredential(const v1::TenantRecord& tenant) {
-  static constexpr std::string_view kPrincipalWithoutCredential = "User:ANONYMOUS";
-  return std::ranges::any_of(tenant.bindings(), [](const v1::TenantBinding& binding) {
-    return binding.principal() != kPrincipalWithoutCredential;
+  return std::ranges::any_of(tenant.bindings(), [&](const v1::TenantBinding& binding) {
+    return binding.principal() != tenants::kAnonymous || tenant.requires_certificate();
   });
 }
 
