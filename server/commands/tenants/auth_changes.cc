@@ -8,6 +8,7 @@
 
 #include "server/commands/tenants/user_limits.h"
 #include "server/metadata/common/record_visit.h"
+#include "server/metadata/tenants/work.h"
 
 namespace kvorum::tenants {
 namespace {
@@ -274,21 +275,22 @@ bool AddsUserData(const v1::TenantAuthChange& change) {
 }  // namespace
 
 WriteDecision DecideAuthChange(const MetadataImage& image, const Tenant& tenant,
-                               const v1::TenantWrite& write) {
+                               const WriteRules& rules, const v1::TenantWrite& write) {
   if (image.features().metadata_level() < kTenantIsolationLevel ||
       image.tenants().PortOf(*tenant.settings) == kSharedPort) {
     return {v1::TENANT_ERROR_SHARED_PORT};
   }
   v1::TenantRecord record = tenant.ToRecord();
   record.set_port(image.tenants().PortOf(record));
-  WriteDecision decision{.work = WorkOfSettings(record)};
+  WriteDecision decision{.work = WorkOfSettings(record) * kWorkOfChange +
+                                 WorkOfBytes(record.ByteSizeLong())};
   decision.outcome.set_revision(record.revision());
   decision.error = AuthEditor(tenant, write.auth(), record).Apply();
   if (decision.error != v1::TENANT_ERROR_NONE || record.change().empty()) {
     return decision;
   }
-  if (AddsUserData(write.auth()) && !IsWithinUserLimits(record)) {
-    decision.error = v1::TENANT_ERROR_TOO_MANY_USERS;
+  if (AddsUserData(write.auth()) && (!rules.has_disk || !IsWithinUserLimits(record))) {
+    decision.error = rules.has_disk ? v1::TENANT_ERROR_TOO_MANY_USERS : v1::TENANT_ERROR_NO_SPACE;
     return decision;
   }
   record.set_change(fmt::format("{}, as {}", record.change(), write.principal()));

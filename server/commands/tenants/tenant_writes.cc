@@ -121,7 +121,7 @@ WriteDecision DecideWrite(const MetadataImage& image, uint64_t generation, const
     case v1::TenantWrite::kRevokeLease:
       return DecideLeaseEnd(*tenant, LeaseId(write.revoke_lease()), rules.slice);
     case v1::TenantWrite::kAuth:
-      return DecideAuthChange(image, *tenant, write);
+      return DecideAuthChange(image, *tenant, rules, write);
     default:
       return {v1::TENANT_ERROR_DENIED};
   }

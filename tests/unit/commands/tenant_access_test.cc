@@ -9,6 +9,7 @@
 
 #include "server/commands/tenants/tenant_ports.h"
 #include "server/commands/tenants/user_limits.h"
+#include "server/metadata/tenants/work.h"
 #include "tests/unit/commands/tenant_world.h"
 
 namespace kvorum::tenants {
@@ -196,6 +197,23 @@ TEST_F(TenantAccessTest, UsersAndRolesHaveLimitsAndKeepTheirPort) {
   EXPECT_EQ(image().FindByPrincipal("User:a"), nullptr);
   EXPECT_THAT(SetPort("app", "shared"), HasReason(ErrorReason::INVALID_REQUEST));
   EXPECT_EQ(Reload(world_.shared_image())->StateHash(), world_.image().StateHash());
+}
+
+TEST_F(TenantAccessTest, AChangeOfUsersCostsItsRecordAndCannotFillTheDisk) {
+  using Change = v1::TenantAuthChange;
+  constexpr size_t kKeyBytes = 256'000;
+  MakeAppRoot();
+  ASSERT_EQ(ChangeAuth(Change::KIND_ADD_ROLE, "", "large"), v1::TENANT_ERROR_NONE);
+  ASSERT_EQ(ChangeAuth(Change::KIND_GRANT_PERMISSION, "", "large", std::string(kKeyBytes, 'k')),
+            v1::TENANT_ERROR_NONE);
+  v1::TenantWrite write;
+  write.set_tenant_id(tenant().id());
+  write.set_principal("User:app");
+  write.mutable_auth()->set_kind(Change::KIND_DISABLE);
+  EXPECT_GE(DecideWrite(world_.image(), 0, rules_, write).work, WorkOfBytes(kKeyBytes));
+  rules_.has_disk = false;
+  EXPECT_EQ(ChangeAuth(Change::KIND_ADD_USER, "other", ""), v1::TENANT_ERROR_NO_SPACE);
+  EXPECT_EQ(ChangeAuth(Change::KIND_DELETE_ROLE, "", "large"), v1::TENANT_ERROR_NONE);
 }
 
 TEST(TenantPasswordTest, ABcryptHashNeedsItsFormAndABoundedCost) {
