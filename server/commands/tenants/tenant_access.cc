@@ -108,7 +108,7 @@ absl::Status ChangeBinding(const v1::TenantRecord& record, const v1::TenantBindi
         ShownText(change.principal()), ShownText(binding.roles(0))));
   }
   // A name is cluster-wide if only a certificate of the cluster's CA can identify it.
-  if (is_new || loses_password || change.accepts_certificate()) {
+  if (is_new || (loses_password && binding.is_local()) || change.accepts_certificate()) {
     binding.set_is_local(record.port() != kSharedPort && change.principal() != kAnonymous &&
                          !change.accepts_certificate() &&
                          (binding.has_password() || !record.client_ca().empty()));

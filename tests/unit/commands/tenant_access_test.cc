@@ -126,6 +126,18 @@ TEST_F(TenantAccessTest, TheLeaderChecksThePasswordsVersion) {
   EXPECT_EQ(Write(write), v1::TENANT_ERROR_STALE_LOGIN);
 }
 
+TEST_F(TenantAccessTest, RemovingAPasswordKeepsTheCertificate) {
+  ASSERT_TRUE(Run(PasswordChange('a')).ok());
+  v1::AlterTenantRequest request;
+  request.set_name("app");
+  request.mutable_port()->set_port("2401");
+  request.mutable_port()->set_client_ca("-----BEGIN CERTIFICATE-----");
+  request.add_changes()->set_principal("User:app");
+  request.mutable_changes(0)->set_removes_password(true);
+  ASSERT_TRUE(Run(request).ok());
+  EXPECT_EQ(image().FindByPrincipal("User:app"), &tenant());
+}
+
 TEST_F(TenantAccessTest, AnAnonymousTenantNeverSharesAPort) {
   EXPECT_THAT(Run(AnonymousCreation("open")), HasReason(ErrorReason::INVALID_REQUEST));
   ASSERT_TRUE(SetPort("app", "2401").ok());
@@ -207,7 +219,7 @@ TEST_F(TenantAccessTest, AChangeOfUsersCostsItsRecordAndCannotFillTheDisk) {
   ASSERT_EQ(ChangeAuth(Change::KIND_GRANT_PERMISSION, "", "large", std::string(kKeyBytes, 'k')),
             v1::TENANT_ERROR_NONE);
   v1::TenantWrite write;
-  write.set_tenant_id(tenant().id());
+  write.set_tenant_id(tenant().id().value());
   write.set_principal("User:app");
   write.mutable_auth()->set_kind(Change::KIND_DISABLE);
   EXPECT_GE(DecideWrite(world_.image(), 0, rules_, write).work, WorkOfBytes(kKeyBytes));
