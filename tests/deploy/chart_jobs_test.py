@@ -74,14 +74,28 @@ class ChartJobsTest(unittest.TestCase):
                     for each in self.cluster.ctl("tenant", "describe", "shop")["bindings"]}
 
         secret = {"name": "prod-etcd"}
-        self.run_jobs({"users": [{"name": "stays", "readOnly": True, "passwordSecret": secret}, {"name": "stays *"}]},
+        self.run_jobs({"users": [{"name": "stays", "readOnly": True, "passwordSecret": secret}, {"name": "stays ?"}]},
                       {"password": "sesame"})
         self.cluster.ctl("tenant", "bind", "shop", "--principal=User:manual")
-        self.assertEqual(bound(), {"stays": (True, True), "stays *": (False, False), "manual": (False, False)})
+        self.assertEqual(bound(), {"stays": (True, True), "stays ?": (False, False), "manual": (False, False)})
         self.run_jobs({"users": [{"name": "stays"}]}, {}, ["--is-upgrade"])
         self.assertEqual(bound(), {"stays": (False, False), "manual": (False, False)})
         self.run_jobs(None, {}, ["--is-upgrade"])
         self.assertEqual(bound(), {"manual": (False, False)})
+
+    def test_an_upgrade_keeps_the_authentication_that_a_client_has_enabled(self) -> None:
+        tenant: dict[str, Any] = {"port": "main", "users": [{"name": "ANONYMOUS"}]}
+        self.run_jobs(tenant, {})
+        self.assertEqual(self.cluster.ctl("tenant", "describe", "shop")["port"]["port"], "main")
+        address = self.cluster.listeners["etcd"][1]
+        for path, fields in (("user/add", {"name": "root", "password": "sesame"}),
+                             ("user/grant", {"user": "root", "role": "root"}), ("enable", {})):
+            self.assertIn("header", call_etcd(address, f"auth/{path}", **fields))
+        tenant["users"].append({"name": "manager", "root": True})
+        self.run_jobs(tenant, {}, ["--is-upgrade"])
+        self.assertEqual({each["principal"]: each["roles"]
+                          for each in self.cluster.ctl("tenant", "describe", "shop")["bindings"]},
+                         {"User:manager": ["root"], "User:root": ["root"]})
 
     def test_the_stop_hook_delays_even_a_pod_that_no_quorum_needs(self) -> None:
         self.cluster.start(1)

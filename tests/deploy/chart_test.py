@@ -253,6 +253,24 @@ class ChartTest(unittest.TestCase):
             with self.assertRaisesRegex(Refusal, "serviceName"):
                 render(tenants(*services))
 
+    def test_a_tenant_with_a_port_has_its_own_service_and_clients(self) -> None:
+        calico = {"podSelector": {"matchLabels": {"app": "calico"}}}
+        users = [{"name": "ANONYMOUS"}, {"name": "root", "passwordSecret": {"name": "own"}}]
+        manifests = render({"tls": {"enabled": True}, "etcd": {"enabled": True, "tenants": {
+            "calico": {"port": 2401, "users": users, "clients": [calico]},
+            "closed": {"port": 2402, "users": users, "clients": [], "serviceName": "store"},
+            "open": {"port": 3400, "users": users}, "first": {"port": "main", "users": users}}}})
+        specs = {(each["kind"], each["metadata"]["name"]): each["spec"] for each in manifests}
+        for service, port, clients in (("kvorum-calico", 2401, [calico]), ("store", 2402, []),
+                                       ("kvorum-open", 3400, [{"podSelector": {}}])):
+            self.assertEqual(specs["Service", service]["ports"], [{"name": "client", "port": 2379, "targetPort": port}])
+            self.assertIn(service, specs["Certificate", "kvorum-controller"]["dnsNames"])
+            self.assertIn(port, [each["port"] for each in specs["Service", "kvorum-2"]["ports"]])
+            self.assertEqual(peers(manifests, port), clients)
+        self.assertNotIn(("Service", "kvorum-first"), specs)
+        self.assertIn({"name": "KVORUM_ETCD_TENANT_PORTS", "value": "2401-3400"},
+                      container(pods(manifests)["kvorumd"])["env"])
+
     def test_tenants_raise_only_the_default_memory_request(self) -> None:
         two = {"a": {"users": []}, "b": {"users": [], "maxBytes": "1Gi", "maxHistoryBytes": "100MiB"}}
         for tenants, resources, expected in (({}, {}, "1472Mi"), (two, {}, f"{512 + 960 + 2560 + 125}Mi"),
@@ -264,6 +282,9 @@ class ChartTest(unittest.TestCase):
     def test_bad_tenants_are_refused(self) -> None:
         user = {"users": [{"name": "app"}]}
         for tenants, named in (({"a; b": user}, "a; b"), ({"a": {}}, "users"), ({"a": user, "b": user}, "only one"),
+                               ({"a": user | {"port": 2401}, "b": user | {"port": 2402}}, "only one"),
+                               ({"a": user | {"port": 2401}, "b": {"users": [], "port": 2401}}, "Two tenants"),
+                               ({"a": user | {"port": 2379}}, "port"), ({"a": user | {"clients": []}}, "numeric port"),
                                ({"a": user | {"maxBytes": "1GB"}}, "maxBytes"),
                                ({"a": {"users": [{"name": "it's"}]}}, "name"),
                                ({"a": {"users": [{"name": "a", "password": "b"}]}}, "password")):

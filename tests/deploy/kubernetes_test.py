@@ -30,7 +30,8 @@ OWN_CHOICES = (f"{ALL_PARTS},fullnameOverride=other,replicas=7,tls.existingSecre
                "extraEnv[0].name=A,extraEnv[0].valueFrom.fieldRef.fieldPath=metadata.name,backup.podAnnotations.a=b,"
                "rescue.podAnnotations.a=b,rescue.extraEnv[0].name=A,global.imagePullSecrets[0].name=d")
 ETCD_PARTS = ("initialize=true,tls.enabled=true,etcd.enabled=true,etcd.tenants.a.users[0].name=a,"
-              "etcd.tenants.a.users[0].passwordSecret.name=b,etcd.tenants.a.serviceName=c,jobs.podAnnotations.a=b")
+              "etcd.tenants.a.users[0].passwordSecret.name=b,etcd.tenants.a.serviceName=c,jobs.podAnnotations.a=b,"
+              "etcd.tenants.a.port=2401")
 SKIPPED = 77
 TYPES = {"kubernetes-models": "5.1.0", "@kubernetes-models/prometheus-operator": "6.0.0",
          "@kubernetes-models/cert-manager": "6.0.0", "typescript": "5.9.3"}

@@ -23,9 +23,24 @@ if [ "$listed" != "$managed" ]; then
     printf %s "$listed" | kvorumctl entry put users --namespace kvorum-chart --value-file -
 fi
 
+# Binding User:ANONYMOUS again would undo a client's `etcdctl auth enable`, which leaves a root with only roles.
+bind_anonymous() {
+    described=$(kvorumctl tenant describe "$1")
+    case $(printf %s "$described" | tr -s ' ') in
+        *"${newline}User:ANONYMOUS "*) ;;
+        *"${newline}User:root role "*)
+            echo "tenant $1 has enabled authentication, so User:ANONYMOUS stays unbound"
+            return
+            ;;
+    esac
+    # shellcheck disable=SC2086 # the flags are split on purpose
+    kvorumctl tenant bind "$1" --principal=User:ANONYMOUS $2
+}
+
 # shellcheck disable=SC2086 # the flags are split on purpose
 while [ $# -gt 0 ]; do
     case $1 in
+        *" User:ANONYMOUS") bind_anonymous "${1%% *}" "$2" ;;
         *" "*) kvorumctl tenant bind "${1%% *}" --principal="${1#* }" $2 ;;
         *)
             kvorumctl tenant create "$1" --if-not-exists $2

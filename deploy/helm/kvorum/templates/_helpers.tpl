@@ -107,12 +107,28 @@ neither the pod template nor the certificate.
 leases: {{ .maxLeases | default 100000 | int }}
 {{- end }}
 
+{{/* Returns the tenants that have a port of their own as a JSON object, by the number of that port. */}}
+{{- define "kvorum.tenantPorts" -}}
+{{- $ports := dict }}
+{{- range $key, $tenant := (.Values.etcd).tenants }}
+{{- if regexMatch "^[0-9]+$" (toString $tenant.port) }}
+{{- if hasKey $ports (toString $tenant.port) }}
+{{- fail (printf "Two tenants have the port %v. Change that of tenant %s." $tenant.port $key) }}
+{{- end }}
+{{- $_ := set $ports (toString $tenant.port) $tenant }}
+{{- else if hasKey $tenant "clients" }}
+{{- fail (printf "The clients of tenant %s have no effect without a port of its own. Give it a numeric port, or use networkPolicy.etcd." $key) }}
+{{- end }}
+{{- end }}
+{{- toJson $ports }}
+{{- end }}
+
 {{/* Returns the tenants that have their own Service as a JSON object, by the name of that Service. */}}
 {{- define "kvorum.tenantServices" -}}
 {{- $services := dict }}
 {{- $name := include "kvorum.name" . }}
 {{- range $key, $tenant := (.Values.etcd).tenants }}
-{{- with $tenant.serviceName }}
+{{- with $tenant.serviceName | default (regexMatch "^[0-9]+$" (toString $tenant.port) | ternary (print $name "-" $key) "") }}
 {{- $service := tpl . $ }}
 {{- if not (regexMatch "^[a-z]([a-z0-9-]{0,61}[a-z0-9])?$" $service) }}
 {{- fail (printf "%q is not a valid name. Set the serviceName of tenant %s to at most 63 lowercase letters, digits and hyphens, with a letter first." $service $key) }}

@@ -21,7 +21,7 @@
 {{- end }}
 {{- $_ := set .Release $key .Chart.Name }}
 {{- end }}
-{{- $fixed := "^(data-dir|node-id|observer|tls-directory|(client|controller|http|kafka|etcd)-(listener|advertised))$" }}
+{{- $fixed := "^(data-dir|node-id|observer|tls-directory|etcd-port-offset|(client|controller|http|kafka|etcd)-(listener|advertised))$" }}
 {{- range $key, $_ := .Values.settings }}
 {{- if regexMatch $fixed $key }}
 {{- fail (printf "The chart controls %s. Remove it from settings." $key) }}
@@ -52,11 +52,14 @@
 {{- end }}
 {{- $owners := dict }}
 {{- range $tenant, $values := .tenants }}
+{{- $hasOwnPort := ne (toString ($values.port | default "shared")) "shared" }}
 {{- range $values.users }}
-{{- if hasKey $owners .name }}
-{{- fail (printf "The user %s is listed for the tenants %s and %s. A user can have only one." .name (get $owners .name) $tenant) }}
+{{- /* Only the shared port and certificates need names that are unique in the cluster. */}}
+{{- $key := and $hasOwnPort (or (hasKey . "passwordSecret") (eq .name "ANONYMOUS")) | ternary (print $tenant "\n" .name) .name }}
+{{- if hasKey $owners $key }}
+{{- fail (printf "The user %s is listed for the tenants %s and %s. A user can have only one, unless each has its own port and the user has a password or is ANONYMOUS." .name (get $owners $key) $tenant) }}
 {{- end }}
-{{- $_ := set $owners .name $tenant }}
+{{- $_ := set $owners $key $tenant }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -10,6 +10,9 @@
 {{- if (.Values.etcd).enabled }}
 - {name: KVORUM_ETCD_LISTENER, value: "0.0.0.0:2379"}
 {{- end }}
+{{- if include "kvorum.tenantPorts" . | fromJson }}
+- {name: KVORUM_ETCD_TENANT_PORTS, value: "2401-3400"}
+{{- end }}
 {{- if include "kvorum.isIsolated" . }}
 - {name: KVORUM_TRUSTED_NETWORK, value: "true"}
 {{- end }}

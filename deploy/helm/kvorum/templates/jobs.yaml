@@ -51,14 +51,18 @@ spec:
 {{- range $name, $tenant := .Values.etcd.tenants }}
 {{- $limits := include "kvorum.tenantLimits" $tenant | fromYaml }}
 {{- $flags := printf "--max-bytes=%dMiB --max-history-bytes=%dMiB --max-leases=%d" (int $limits.keys) (int $limits.history) (int $limits.leases) }}
+{{- with $tenant.port }}{{ $flags = print $flags " --port=" . }}{{ end }}
 {{- $arguments = concat $arguments (list $name $flags) }}
 {{- range $tenant.users }}
-{{- $access := .readOnly | default false | ternary "--read-only" "" }}
+{{- $access := .readOnly | default false | ternary "--read-only" "--read-write" }}
+{{- $access = print $access (.root | default false | ternary " --root" " --no-root") }}
 {{- with .passwordSecret }}
 {{- $file := toString (len $passwords) }}
 {{- $access = print $access " --password-file=/etc/kvorum-passwords/" $file }}
 {{- $item := dict "key" (.key | default "password") "path" $file }}
 {{- $passwords = append $passwords (dict "secret" (dict "name" (tpl .name $) "items" (list $item))) }}
+{{- else }}
+{{- $access = print $access " --no-password" }}
 {{- end }}
 {{- $arguments = concat $arguments (list (print $name " User:" .name) $access) }}
 {{- end }}

@@ -19,6 +19,9 @@ spec:
     {{- if (.Values.etcd).enabled }}
     {{- /* The values of an earlier release lack this list. */}}
     {{- $_ := set $lists "etcd" (dig "etcd" (list (dict "podSelector" (dict))) .Values.networkPolicy) }}
+    {{- range $port, $tenant := include "kvorum.tenantPorts" . | fromJson }}
+    {{- $_ := set $lists $port (dig "clients" $lists.etcd $tenant) }}
+    {{- end }}
     {{- end }}
     {{- range $port, $peers := $lists }}
     {{- /* A rule without peers would admit all traffic. */}}

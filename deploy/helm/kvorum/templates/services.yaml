@@ -26,6 +26,7 @@ spec:
     {{- if (.Values.etcd).enabled }}
     - {name: etcd, port: 2379, targetPort: etcd}
     {{- end }}
+{{- $tenantPorts := include "kvorum.tenantPorts" . | fromJson }}
 {{- range $ordinal, $pod := include "kvorum.pods" . | splitList " " }}
 ---
 # Leads to one controller, even if it is not ready. The address outlives the pod, so cached DNS answers stay valid.
@@ -41,6 +42,10 @@ spec:
     - {name: controllers, port: 7401}
     - {name: kafka, port: 9093}
     - {name: etcd, port: 2379}
+    {{- /* The member list of a tenant names its port on these Services. */}}
+    {{- range $port, $_ := $tenantPorts }}
+    - {name: etcd-{{ $port }}, port: {{ $port }}}
+    {{- end }}
 {{- end }}
 {{- range $service, $tenant := include "kvorum.tenantServices" . | fromJson }}
 ---
@@ -55,5 +60,5 @@ spec:
   selector:
     {{- include "kvorum.selector" $ | nindent 4 }}
   ports:
-    - {name: client, port: 2379, targetPort: etcd}
+    - {name: client, port: 2379, targetPort: {{ hasKey $tenantPorts (toString $tenant.port) | ternary $tenant.port "etcd" }}}
 {{- end }}
