@@ -104,7 +104,9 @@ run_etcd() {
     local programs=$PWD/build/kubernetes-server # the environment is named after its first package
     tests/etcd/build.sh "$1" robustness
     add_from_conda kubernetes-server coredns traefik postgresql python pip
-    "$programs/bin/pip" install --quiet 'patroni[etcd3,psycopg2-binary]'
+    "$programs/bin/pip" install --quiet 'patroni[etcd3,psycopg2-binary]' etcd3
+    mvn -B -q -f tests/etcd/clients/pom.xml org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
+        -DoutputDirectory="$programs/bin/jetcd"
     tests/etcd/run.sh "$1" -test.run 'Differential|Robustness|Program' -calls 100000 -seed "$EPOCHSECONDS" \
         -programs "$programs/bin"
 }

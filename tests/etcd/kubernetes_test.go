@@ -29,23 +29,32 @@ type kubernetes struct {
 	*deployment
 	url    string
 	client *http.Client
+	server *cluster.Process
 }
 
-func startKubernetes(t *testing.T) *kubernetes {
-	d, address := deploy(t, cluster.Options{TLS: true, NoTenant: true}), cluster.FreeAddress(t)
-	if !d.Etcd {
-		d.CreateTenant("kubernetes", "User:alice")
-	}
-	k := &kubernetes{d, "https://" + address, &http.Client{Timeout: 20 * time.Second, Transport: &http.Transport{TLSClientConfig: d.TLSConfig("")}}}
-	user, server := d.Certificates("alice"), d.Certificates("controller-1")
-	signingKey := d.File("signing.key", ok(cluster.Output(cluster.Command("openssl", "genrsa")))(t))
-	d.spawn(program("kube-apiserver", "--etcd-servers="+strings.Join(cluster.URLs(d.Members...), ","),
-		"--etcd-cafile="+user+"/ca.crt", "--etcd-certfile="+user+"/tls.crt", "--etcd-keyfile="+user+"/tls.key",
+// startAPIServer returns when the server is ready. `identity` is the directory of its tls.crt and tls.key for etcd.
+func (d *deployment) startAPIServer(members []*cluster.Member, identity string, flags ...string) *kubernetes {
+	address, server := cluster.FreeAddress(d.t), d.Certificates("controller-1")
+	k := &kubernetes{deployment: d, url: "https://" + address,
+		client: &http.Client{Timeout: 20 * time.Second, Transport: &http.Transport{TLSClientConfig: d.TLSConfig("")}}}
+	signingKey := d.File("signing.key", ok(cluster.Output(cluster.Command("openssl", "genrsa")))(d.t))
+	k.server = d.spawn(program("kube-apiserver", append(flags, "--etcd-servers="+strings.Join(cluster.URLs(members...), ","),
+		"--etcd-cafile="+server+"/ca.crt", "--etcd-certfile="+identity+"/tls.crt", "--etcd-keyfile="+identity+"/tls.key",
 		"--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--secure-port="+portOf(address), "--endpoint-reconciler-type=none",
 		"--tls-cert-file="+server+"/tls.crt", "--tls-private-key-file="+server+"/tls.key", "--permit-address-sharing",
 		"--service-account-key-file="+signingKey, "--service-account-signing-key-file="+signingKey,
-		"--service-account-issuer="+k.url, "--token-auth-file="+d.File("tokens", "token,admin,admin,system:masters\n")))
+		"--service-account-issuer="+k.url, "--token-auth-file="+d.File("tokens", "token,admin,admin,system:masters\n"))...))
 	d.expect("ok", func() (string, error) { return k.call("GET", "/readyz", "") })
+	return k
+}
+
+func startKubernetes(t *testing.T) *kubernetes {
+	d := deploy(t, cluster.Options{TLS: true, NoTenant: true})
+	if !d.Etcd {
+		d.CreateTenant("kubernetes", "User:alice")
+	}
+	user := d.Certificates("alice")
+	k := d.startAPIServer(d.Members, user)
 	config := "--kubeconfig=" + d.File("kubeconfig", fmt.Sprintf(kubeconfig, k.url, user+"/ca.crt"))
 	d.spawn(program("kube-controller-manager", config, "--secure-port=0", "--flex-volume-plugin-dir="+d.Dir+"/plugins"))
 	d.spawn(program("kube-scheduler", config, "--secure-port=0"))

@@ -20,13 +20,14 @@ import (
 	"kvorum.invalid/kvorum.git/tests/etcd/cluster"
 )
 
-var programsDir = flag.String("programs", "", "the directory of Kubernetes, Patroni, PostgreSQL, CoreDNS and Traefik")
+var programsDir = flag.String("programs", "", "the directory of Kubernetes, Patroni, PostgreSQL, CoreDNS, Traefik, Python and the folder jetcd")
 
 // deployment is a cluster with the unmodified programs that use it.
 type deployment struct {
 	*cluster.Cluster
 	t        *testing.T
-	programs []*cluster.Process
+	programs []*cluster.Process // that must keep running
+	spawned  int
 }
 
 func deploy(t *testing.T, options cluster.Options) *deployment {
@@ -42,7 +43,8 @@ func program(name string, args ...string) *exec.Cmd {
 }
 
 func (d *deployment) spawn(command *exec.Cmd) *cluster.Process {
-	p := cluster.Spawn(d.t, fmt.Sprintf("%s/%s-%d.log", d.Dir, filepath.Base(command.Path), len(d.programs)), command)
+	d.spawned++
+	p := cluster.Spawn(d.t, fmt.Sprintf("%s/%s-%d.log", d.Dir, filepath.Base(command.Path), d.spawned), command)
 	d.programs = append(d.programs, p)
 	d.t.Cleanup(func() {
 		if d.t.Failed() {

@@ -32,6 +32,7 @@ type Options struct {
 	Etcd        bool
 	Size        int
 	Flags       []string // for every server
+	Environment []string // for every server, as NAME=VALUE
 	TenantFlags []string
 	NoTenant    bool
 	TLS         bool   // for all connections; the users admin, alice and bob get certificates

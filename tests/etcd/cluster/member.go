@@ -71,9 +71,11 @@ func (m *Member) Launch() {
 		name, dir, flags = "etcd", EtcdPrograms, m.etcdFlags()
 	}
 	log := filepath.Join(c.Dir, fmt.Sprintf("%s-%d.log", name, m.ID))
+	command := Command(filepath.Join(dir, name), append(flags, c.Flags...)...)
+	command.Env = append(command.Env, c.Environment...)
 	c.links.Lock()
 	defer c.links.Unlock()
-	m.Process, m.stopped = Spawn(c.t, log, Command(filepath.Join(dir, name), append(flags, c.Flags...)...)), false
+	m.Process, m.stopped = Spawn(c.t, log, command), false
 }
 
 // Stop ends the member with a signal. It fails the test if the member had already crashed.

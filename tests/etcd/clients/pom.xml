@@ -1,0 +1,14 @@
+<!-- Only names the libraries of Echo.java. -->
+<project>
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>invalid.kvorum</groupId>
+  <artifactId>etcd-clients</artifactId>
+  <version>0</version>
+  <dependencies>
+    <dependency>
+      <groupId>io.etcd</groupId>
+      <artifactId>jetcd-core</artifactId>
+      <version>0.8.6</version>
+    </dependency>
+  </dependencies>
+</project>
