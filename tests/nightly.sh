@@ -12,7 +12,7 @@
 #   kafka            fault runs, migration and restore with Kafka brokers [server/kafka, or the rules for brokers and partitions]
 #   kafka-versions   a fault run with brokers of all supported releases [Kafka's messages, records or releases]
 #   kafka-suite      Kafka's own integration tests [the results of Kafka's admin requests]
-#   etcd             100,000 calls beside etcd, its robustness checkers, and Kubernetes, Patroni, CoreDNS and Traefik [server/etcd or tenants]
+#   etcd             100,000 calls beside etcd 3.7 and 3.6, its robustness checkers, real programs and long-lived clients [server/etcd or tenants]
 #   pulsar           Pulsar's tests of metadata stores, and a broker and bookie through failovers [the provider or the Java library]
 #   upgrade          rolling upgrades from levels 10 and 11, with Kafka brokers or old clients [records, or calls between controllers]
 #   unsigned-char    the unit tests with -funsigned-char, as on arm64 [a parser or an encoding]
@@ -109,6 +109,8 @@ run_etcd() {
         -DoutputDirectory="$programs/bin/jetcd"
     tests/etcd/run.sh "$1" -test.run 'Differential|Robustness|Program' -calls 100000 -seed "$EPOCHSECONDS" \
         -programs "$programs/bin"
+    tests/etcd/build_older.sh "$1"
+    tests/etcd/run.sh "$1" -test.run Differential -calls 100000 -seed "$EPOCHSECONDS" -etcd-bin "$(realpath "$1")/etcd-3.6"
 }
 
 unoptimized=(--toolchain "$PWD/deploy/cmake/prefer_clang.cmake" -DKVORUM_WERROR=OFF

@@ -187,6 +187,9 @@ func (d *authDifferential) watch() {
 	ctx, cancel := context.WithTimeout(context.Background(), cluster.Timeout)
 	defer cancel()
 	r, request := d.catchUp(d.route()), createRequest(&pb.WatchCreateRequest{Key: d.word(), RangeEnd: d.end(50)})
+	if d.skips(request) {
+		return
+	}
 	var answers [2][]answer
 	for i, s := range d.sides {
 		answers[i] = []answer{<-s.at(r).start(withToken(ctx, s.token), r.over, watchMethod, request)}
@@ -224,6 +227,9 @@ func (d *authDifferential) step() {
 
 func TestDifferentialWithUsers(t *testing.T) {
 	d := &authDifferential{differential: startDifferential(t), passwords: map[string]string{}, tokens: map[string][2]string{}}
+	d.skips = func(request proto.Message) bool {
+		return hasEmptyRange(request) || d.isOlder && hasOlderPermissions(request)
+	}
 	d.compare(d.route(), compactMethod, &pb.CompactionRequest{Revision: 1})
 	rounds := max(3, *callCount/8000)
 	for round := range rounds {

@@ -93,6 +93,8 @@ type differential struct {
 	events      int
 	differences int
 	errors      map[string]int
+	isOlder     bool                             // the reference is etcd 3.6
+	skips       func(request proto.Message) bool // optional
 }
 
 func (d *differential) route() route {
@@ -125,7 +127,7 @@ func (d *differential) check(r route, m method, request proto.Message, answers [
 			list[i] = mask(request, list[i])
 		}
 	}
-	if !slices.EqualFunc(answers[0], answers[1], isSameAnswer) {
+	if !slices.EqualFunc(answers[0], answers[1], isSameAnswer) && !(d.isOlder && hasOlderErrorOrder(answers)) {
 		d.reportDifference(fmt.Sprintf("%s over %s: %s", m.name, r.over, brief(request)), answers[0], answers[1])
 	}
 	for _, a := range answers[0] {
@@ -139,6 +141,9 @@ func (d *differential) check(r route, m method, request proto.Message, answers [
 
 // compare makes a call on both sides, and returns the reference's answers.
 func (d *differential) compare(r route, m method, requests ...proto.Message) []answer {
+	if d.skips != nil && d.skips(requests[0]) {
+		return []answer{{}}
+	}
 	answers := [2][]answer{d.sides[0].call(r, m, requests...), d.sides[1].call(r, m, requests...)}
 	d.check(r, m, requests[0], answers)
 	return answers[0]
@@ -150,7 +155,7 @@ func (d *differential) get() {
 		d.catchUp(r)
 	}
 	// Without an order, etcd would sort each chunk of a stream on its own.
-	if d.percent(20) && (request.SortOrder != pb.RangeRequest_NONE || request.SortTarget == pb.RangeRequest_KEY) {
+	if d.percent(20) && !d.isOlder && (request.SortOrder != pb.RangeRequest_NONE || request.SortTarget == pb.RangeRequest_KEY) {
 		d.compare(route{r.member, overGRPC}, rangeStreamMethod, request)
 	} else {
 		d.compare(r, rangeMethod, request)
@@ -271,7 +276,9 @@ func (d *differential) moveToEtcd() {
 }
 
 func startDifferential(t *testing.T) *differential {
+	version := ok(cluster.Output(cluster.Command(filepath.Join(cluster.EtcdPrograms, "etcd"), "--version")))(t)
 	return &differential{
+		isOlder:   strings.Contains(version, "etcd Version: 3.6."),
 		generator: &generator{Rand: rand.New(rand.NewPCG(*seed, 0)), compacted: 1}, t: t, errors: map[string]int{},
 		sides: [2]*side{startSide(t, cluster.Options{Etcd: true, Size: 1}), startSide(t, cluster.Options{Etcd: *onEtcd})},
 	}

@@ -28,6 +28,52 @@ func isSameAnswer(reference, subject answer) bool {
 		malformed.MatchString(reference.err) && withoutLogin.MatchString(subject.err)
 }
 
+// hasOlderErrorOrder reports a put that has two faults, of which etcd 3.6 names the other one.
+func hasOlderErrorOrder(answers [2][]answer) bool {
+	return len(answers[0]) == 1 && len(answers[1]) == 1 &&
+		strings.Contains(answers[0][0].err, "key not found") && strings.Contains(answers[1][0].err, "requested lease not found")
+}
+
+// hasOlderPermissions reports the requests that etcd 3.6 authorizes in another way than 3.7, which Kvorum follows.
+// It reserves AuthStatus for root, and admits a transaction without keys from anybody.
+func hasOlderPermissions(request proto.Message) bool {
+	txn, isTxn := request.(*pb.TxnRequest)
+	_, isStatus := request.(*pb.AuthStatusRequest)
+	return isStatus || isTxn && !hasRange(txn, func(_, _ []byte) bool { return true })
+}
+
+// hasEmptyRange reports a range that ends before its start. Whether etcd permits it depends on the shape of its interval tree.
+func hasEmptyRange(request proto.Message) bool {
+	return hasRange(request, func(key, end []byte) bool {
+		return len(end) > 0 && !bytes.Equal(end, fromKey) && bytes.Compare(end, key) <= 0
+	})
+}
+
+// hasRange reports whether a request names keys that match.
+func hasRange(request proto.Message, matches func(key, end []byte) bool) bool {
+	if !request.ProtoReflect().IsValid() {
+		return false
+	}
+	switch r := request.(type) {
+	case *pb.WatchRequest:
+		return hasRange(r.GetCreateRequest(), matches)
+	case *pb.RequestOp:
+		return hasRange(r.GetRequestRange(), matches) || hasRange(r.GetRequestPut(), matches) ||
+			hasRange(r.GetRequestDeleteRange(), matches) || hasRange(r.GetRequestTxn(), matches)
+	case *pb.TxnRequest:
+		return slices.ContainsFunc(r.Compare, func(c *pb.Compare) bool { return hasRange(c, matches) }) ||
+			slices.ContainsFunc(slices.Concat(r.Success, r.Failure), func(o *pb.RequestOp) bool { return hasRange(o, matches) })
+	case *pb.PutRequest:
+		return matches(r.Key, nil)
+	case interface {
+		GetKey() []byte
+		GetRangeEnd() []byte
+	}:
+		return matches(r.GetKey(), r.GetRangeEnd())
+	}
+	return false
+}
+
 // withoutOlderFields removes the fields of a JSON error that Kvorum keeps from etcd 3.5.
 func withoutOlderFields(object map[string]any) map[string]any {
 	if inStream, isStream := object["error"].(map[string]any); isStream {
