@@ -269,11 +269,12 @@ bool AllOperations(const TxnRequest& txn, const Predicate& holds) {
 
 }  // namespace
 
-absl::Status CheckTxnSize(std::string_view message) {
+absl::StatusOr<size_t> CheckTxnSize(std::string_view message) {
   google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(message.data()),
                                             static_cast<int>(message.size()));
   int items = 0;
-  return CountItems(in, /*is_operation=*/false, /*depth=*/1, items);
+  KVORUM_RETURN_IF_ERROR(CountItems(in, /*is_operation=*/false, /*depth=*/1, items));
+  return static_cast<size_t>(std::max(items, 0));
 }
 
 absl::Status CheckForm(const etcdserverpb::RangeRequest& range) {

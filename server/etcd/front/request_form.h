@@ -1,8 +1,10 @@
 #pragma once
 
+#include <cstddef>
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "etcd/rpc.pb.h"
 #include "kvorum/v1/tenant_write.pb.h"
 
@@ -13,8 +15,8 @@ inline constexpr int kMaxTxnDepth = 32;
 inline constexpr int kMaxTxnItems = 10'000;  // comparisons and operations of all levels
 
 // Checks those two limits on a serialized TxnRequest, because parsing it takes time and memory for
-// each item. It leaves a malformed message to the parser.
-absl::Status CheckTxnSize(std::string_view message);
+// each item. It leaves a malformed message to the parser. Returns the number of items.
+absl::StatusOr<size_t> CheckTxnSize(std::string_view message);
 
 absl::Status CheckForm(const etcdserverpb::RangeRequest& range);
 absl::Status CheckForm(const etcdserverpb::TxnRequest& txn, int max_operations);

@@ -20,13 +20,17 @@ class TxnCall final : public ScanCall {
   using ScanCall::ScanCall;
 
  private:
+  // A comparison or an operation takes this once it is parsed, and translated for the leader.
+  static constexpr size_t kBytesPerItem = 400;
+
   absl::Status Handle(std::string_view message) override {
     if (method() == Method::kPut) {
       KVORUM_RETURN_IF_ERROR(Parse(message, *txn_.add_success()->mutable_request_put()));
     } else if (method() == Method::kDeleteRange) {
       KVORUM_RETURN_IF_ERROR(Parse(message, *txn_.add_success()->mutable_request_delete_range()));
     } else {
-      KVORUM_RETURN_IF_ERROR(CheckTxnSize(message));
+      KVORUM_ASSIGN_OR_RETURN(const size_t items, CheckTxnSize(message));
+      KVORUM_RETURN_IF_ERROR(Charge({1, message.size() + items * kBytesPerItem}));
       KVORUM_RETURN_IF_ERROR(Parse(message, txn_));
     }
     const FrontConfig& config = context().member.config;
