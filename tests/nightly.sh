@@ -13,6 +13,7 @@
 #   kafka-versions   a fault run with brokers of all supported releases [Kafka's messages, records or releases]
 #   kafka-suite      Kafka's own integration tests [the results of Kafka's admin requests]
 #   etcd             100,000 calls beside etcd 3.7 and 3.6, its robustness checkers, real programs and long-lived clients [server/etcd or tenants]
+#   neighbours       large deletions, a full memory, and 15 minutes of the search for the costliest load [server/etcd or tenants]
 #   pulsar           Pulsar's tests of metadata stores, and a broker and bookie through failovers [the provider or the Java library]
 #   upgrade          rolling upgrades from levels 10 and 11, with Kafka brokers or old clients [records, or calls between controllers]
 #   unsigned-char    the unit tests with -funsigned-char, as on arm64 [a parser or an encoding]
@@ -26,11 +27,11 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 source tests/tools/phases.sh
 
-all=(optimized asan tsan slow kafka kafka-versions kafka-suite etcd pulsar upgrade unsigned-char arm64 mutants fuzz
-    debian-12 debian-13 conda kubernetes)
+all=(optimized asan tsan slow kafka kafka-versions kafka-suite etcd neighbours pulsar upgrade unsigned-char arm64 mutants
+    fuzz debian-12 debian-13 conda kubernetes)
 # The archive is made from the build of the part `conda`.
 release=(conda release-sanitizers release-pulsar release-etcd release-chart release-upgrade fuzz release-seeds)
-usage() { sed -n '2,24s/^# \{0,1\}//p' tests/nightly.sh; }
+usage() { sed -n '2,25s/^# \{0,1\}//p' tests/nightly.sh; }
 
 ctest_options=(--output-on-failure --no-tests=error --parallel "$(test_slots)")
 
@@ -113,6 +114,15 @@ run_etcd() {
     tests/etcd/run.sh "$1" -test.run Differential -calls 100000 -seed "$EPOCHSECONDS" -etcd-bin "$(realpath "$1")/etcd-3.6"
 }
 
+# Tests the isolation of tenants in the programs in $1, one test at a time.
+run_neighbours() {
+    local status=0
+    tests/etcd/build.sh "$1"
+    tests/etcd/run.sh "$1" -test.run 'LargeDeletion|DiskReplacement|SmallMemory|SmallLists' -test.parallel 1 -full-size || status=1
+    tests/etcd/run.sh "$1" -test.run Search -search 15m -seed "$EPOCHSECONDS" -save "$PWD/build/costliest.json" || status=1
+    return "$status"
+}
+
 unoptimized=(--toolchain "$PWD/deploy/cmake/prefer_clang.cmake" -DKVORUM_WERROR=OFF
     '-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O0 -DNDEBUG')
 
@@ -131,8 +141,16 @@ run_upgrades() {
     upgrade_under_old_clients 6ca4fa0 level-10 build/release/bin
     upgrade_under_old_clients f7fd6d8 level-11 build/release/bin
     tests/kafka/life_cycle_run.py build/release/bin --old build/level-11/build/release/bin
-    build_earlier_release f7fd6d8 level-11 "${unoptimized[@]}"
     OLD_BIN_DIR=build/level-11/build/release/bin tests/integration/safe_defaults_test.py build/release/bin UpgradeTest
+}
+
+run_mutants() {
+    local programs
+    # The last column of mutants.txt starts with a test program.
+    mapfile -t programs < <(awk -F'|' '!/^#/ && split($4, words, " ") { print words[1] }' tests/sim/mutants.txt)
+    cmake --preset mutants >/dev/null
+    cmake --build --preset mutants --target kvorum_sim "${programs[@]}"
+    run_tests mutants --tests-regex sim_mutants
 }
 
 run_new_seeds() {
@@ -176,6 +194,10 @@ run_part() {
             deploy/build.sh release
             run_etcd build/release/bin
             ;;
+        neighbours)
+            deploy/build.sh release
+            run_neighbours build/release/bin
+            ;;
         pulsar)
             build release
             run_tests release --tests-regex '^pulsar_'
@@ -190,13 +212,7 @@ run_part() {
             deploy/build.sh quick
             tests/arm64/run.sh build/quick/bin
             ;;
-        mutants)
-            # The last column of mutants.txt starts with a test program.
-            mapfile -t programs < <(awk -F'|' '!/^#/ && split($4, words, " ") { print words[1] }' tests/sim/mutants.txt)
-            cmake --preset mutants >/dev/null
-            cmake --build --preset mutants --target kvorum_sim "${programs[@]}"
-            run_tests mutants --tests-regex sim_mutants
-            ;;
+        mutants) run_mutants ;;
         fuzz) tests/fuzz.sh 10 ;;
         debian-12) tests/tools/plain_debian.sh ;;
         debian-13) DEBIAN_RELEASE=trixie tests/tools/plain_debian.sh ;;
