@@ -5,12 +5,13 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"kvorum.invalid/kvorum.git/tests/etcd/cluster"
+	"kvorum.invalid/kvorum.git/tests/etcd/costly"
 )
 
 func diskMiB(dir string) (sum float64) {
@@ -52,9 +53,12 @@ func (t *trial) upkeep() (metrics []metric) {
 	return append(metrics, metric{"failed writes", float64(refused.Load())})
 }
 
-// flood puts 1 MiB values and lists them beside 10,000 watches, until ctx ends. It ignores refusals.
-func (t *trial) flood(ctx context.Context, running *sync.WaitGroup) {
-	t.openIdleWatches()
+// flood puts 1 MiB values and lists them again and again. It ignores refusals.
+func (t *trial) flood() {
+	ctx, cancel := t.disturbance()
+	defer cancel()
+	var running sync.WaitGroup
+	defer running.Wait()
 	for caller := range 20 {
 		running.Go(func() {
 			for i := 0; ctx.Err() == nil; i++ {
@@ -68,33 +72,62 @@ func (t *trial) flood(ctx context.Context, running *sync.WaitGroup) {
 	}
 }
 
-// neighbour measures a quiet client with a lease of 5 s during a flood. On Kvorum, it has a tenant of its own.
-func (t *trial) neighbour() []metric {
-	var login clientv3.Config
-	if !t.Etcd {
-		login = clientv3.Config{Username: "quiet", Password: "quiet-password"}
-		t.CreateTenant("quiet", "User:quiet", "--password-file", t.File("password", login.Password))
-		login.Endpoints = cluster.URLs(t.MembersOf("quiet")...)
-	}
-	quiet := t.Client(login)
-	ctx, cancel := context.WithCancel(t.ctx)
-	var running sync.WaitGroup
-	defer running.Wait()
-	defer cancel()
-	lease, err := quiet.Grant(ctx, 5)
-	cluster.Must(t, err)
-	_, err = quiet.KeepAlive(ctx, lease.ID)
-	cluster.Must(t, err)
-	t.flood(ctx, &running)
-
+// beside measures a quiet client with a lease of 3 s while `disturb` runs. On Kvorum, it has a tenant of its own.
+func (t *trial) beside(disturb func()) []metric {
+	quiet := costly.NewQuiet(t.ctx, t, t.Cluster, 3*time.Second)
+	var done atomic.Bool
+	go func() {
+		disturb()
+		done.Store(true)
+	}()
+	var latencies []time.Duration
 	failures := 0
-	latencies := repeat(1, max(*duration, time.Duration(*scale*float64(15*time.Second))), func(int) {
-		if _, err := quiet.Put(ctx, "quiet", "value", clientv3.WithLease(lease.ID)); err != nil {
+	for len(latencies) == 0 || !done.Load() {
+		start := time.Now()
+		if quiet.Put(t.ctx) != nil {
 			failures++
 		}
-	})
+		latencies = append(latencies, time.Since(start))
+	}
+	slices.Sort(latencies)
 	return []metric{
 		{"median ms", milliseconds(latencies[len(latencies)/2])}, {"p99 ms", milliseconds(latencies[len(latencies)*99/100])},
-		{"failed writes", float64(failures)},
+		{"longest write ms", milliseconds(latencies[len(latencies)-1])}, {"failed writes", float64(failures)},
 	}
+}
+
+// disturbance returns a context that ends when a neighbour's load should.
+func (t *trial) disturbance() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(t.ctx, max(*duration, time.Duration(*scale*float64(15*time.Second))))
+}
+
+func (t *trial) besideFlood() []metric {
+	t.openIdleWatches()
+	return t.beside(t.flood)
+}
+
+func (t *trial) besideDeletion() []metric {
+	count := int(500_000 * *scale)
+	t.fill(count, 16)
+	var deleted int64
+	metrics := t.beside(func() {
+		if response, err := t.client.Delete(t.ctx, prefix, clientv3.WithPrefix()); err == nil {
+			deleted = response.Deleted
+		}
+	})
+	return append(metrics, metric{"deleted keys", float64(deleted)})
+}
+
+func (t *trial) besideLoad(load costly.Load) []metric {
+	tenant := costly.NewTenant(t.ctx, t.Cluster, load, *scale)
+	if tenant.Problem != nil {
+		t.Logf("the state is incomplete: %v", tenant.Problem)
+	}
+	var accepted int64
+	metrics := t.beside(func() {
+		ctx, cancel := t.disturbance()
+		defer cancel()
+		accepted = tenant.Repeat(ctx)
+	})
+	return append(metrics, metric{"accepted calls of the load", float64(accepted)})
 }

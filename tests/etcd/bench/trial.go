@@ -43,7 +43,11 @@ func (t *trial) cleanUp() {
 	}
 }
 
-func runTrial(r row, isEtcd bool) []metric {
+func runTrial(r row, server string) []metric {
+	isEtcd := server == "etcd"
+	if cluster.Programs = *bin; server == "other" {
+		cluster.Programs = *other
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Minute+2**duration)
 	t := &trial{ctx: ctx}
 	defer t.ending.Do(t.cleanUp)
@@ -57,7 +61,7 @@ func runTrial(r row, isEtcd bool) []metric {
 			options.Flags = []string{"--quota-backend-bytes=8000000000"}
 		}
 	}
-	t.Cluster = cluster.Start(t, options)
+	t.Cluster = cluster.StartRelease(t, options)
 	t.client = t.Client(clientv3.Config{})
 	if *verbose {
 		t.Logf("%s", t.Dir)
