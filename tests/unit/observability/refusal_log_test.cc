@@ -12,10 +12,10 @@
 namespace kvorum {
 namespace {
 
-using testing::ElementsAre;
-using testing::HasSubstr;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
 
-class RefusalLogTest : public testing::Test {
+class RefusalLogTest : public ::testing::Test {
  protected:
   void Refuse(const std::string& resource, const CallerPtr& caller = UserCaller("alice")) {
     log_.OnRefused({.caller = *caller,
@@ -56,7 +56,7 @@ TEST_F(RefusalLogTest, TellsTheSameOnceAMinuteAndThenHowOftenItWas) {
 TEST_F(RefusalLogTest, SaysWhatWouldBeRefused) {
   is_permitted = true;
   Refuse("entry:/a");
-  EXPECT_THAT(lines, ElementsAre(testing::StartsWith("would refuse principal=")));
+  EXPECT_THAT(lines, ElementsAre(::testing::StartsWith("would refuse principal=")));
 }
 
 TEST_F(RefusalLogTest, NamesForgeNoLine) {
