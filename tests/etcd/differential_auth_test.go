@@ -228,7 +228,8 @@ func (d *authDifferential) step() {
 func TestDifferentialWithUsers(t *testing.T) {
 	d := &authDifferential{differential: startDifferential(t), passwords: map[string]string{}, tokens: map[string][2]string{}}
 	d.skips = func(request proto.Message) bool {
-		return hasEmptyRange(request) || d.isOlder && hasOlderPermissions(request)
+		_, isStatus := request.(*pb.AuthStatusRequest) // etcd 3.6 reserves it for root
+		return hasEmptyRange(request) || hasNoKeys(request) || d.isOlder && isStatus
 	}
 	d.compare(d.route(), compactMethod, &pb.CompactionRequest{Revision: 1})
 	rounds := max(3, *callCount/8000)

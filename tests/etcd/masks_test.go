@@ -34,12 +34,10 @@ func hasOlderErrorOrder(answers [2][]answer) bool {
 		strings.Contains(answers[0][0].err, "key not found") && strings.Contains(answers[1][0].err, "requested lease not found")
 }
 
-// hasOlderPermissions reports the requests that etcd 3.6 authorizes in another way than 3.7, which Kvorum follows.
-// It reserves AuthStatus for root, and admits a transaction without keys from anybody.
-func hasOlderPermissions(request proto.Message) bool {
+// hasNoKeys reports a transaction that names no key. etcd answers it without a login, which shows the revision.
+func hasNoKeys(request proto.Message) bool {
 	txn, isTxn := request.(*pb.TxnRequest)
-	_, isStatus := request.(*pb.AuthStatusRequest)
-	return isStatus || isTxn && !hasRange(txn, func(_, _ []byte) bool { return true })
+	return isTxn && !hasRange(txn, func(_, _ []byte) bool { return true })
 }
 
 // hasEmptyRange reports a range that ends before its start. Whether etcd permits it depends on the shape of its interval tree.
