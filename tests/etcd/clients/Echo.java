@@ -18,18 +18,21 @@ final class Echo {
 
   /** Takes the URLs with commas between them, the user and the password. */
   public static void main(String[] args) throws ExecutionException, InterruptedException {
-    Client client = Client.builder().endpoints(args[0].split(",")).user(bytes(args[1])).password(bytes(args[2])).build();
+    Client client = Client.builder().endpoints(args[0].split(","))
+        .user(bytes(args[1])).password(bytes(args[2])).build();
     long lease = client.getLeaseClient().grant(30).get().getID();
     client.getLeaseClient().keepAlive(lease, Observers.observer(renewal -> {}));
     client.getLockClient().lock(bytes("/locks/java"), lease).get();
     BlockingQueue<ByteSequence> values = new LinkedBlockingQueue<>();
     client.getWatchClient().watch(bytes("ping"), WatchOption.builder().withRevision(1).build(),
-        response -> response.getEvents().forEach(event -> values.add(event.getKeyValue().getValue())),
+        response -> response.getEvents()
+            .forEach(event -> values.add(event.getKeyValue().getValue())),
         Throwable::printStackTrace);
     PutOption leased = PutOption.builder().withLeaseId(lease).build();
     while (true) {
       ByteSequence value = values.take();
-      while (client.getKVClient().put(bytes("pong/java"), value, leased).handle((done, error) -> error).get() != null) {
+      while (client.getKVClient().put(bytes("pong/java"), value, leased)
+          .handle((done, error) -> error).get() != null) {
         Thread.sleep(200);
       }
     }
