@@ -158,6 +158,12 @@ absl::StatusOr<Grant> Access::Admit(const CallHead& head, int64_t wall_ms, bool 
     return ToStatus(Error::kInvalidAuthToken);  // another member may have seen authentication start
   } else {
     KVORUM_RETURN_IF_ERROR(AdmitWithoutToken(head, grant));
+    // The certificate names a user of the Auth service, so authentication may just have started.
+    const tenants::User* named = CertifiedUserOf(*member_.view.tenants->Find(grant.tenant), head);
+    if (!is_current && grant.principal == tenants::kAnonymous && named != nullptr &&
+        named->binding->only_roles()) {
+      return ToStatus(Error::kPermissionDenied);
+    }
   }
   KVORUM_RETURN_IF_ERROR(Check(grant, /*writes=*/false));
   return grant;

@@ -132,14 +132,14 @@ std::shared_ptr<Call> Front::Open(CallHead head, CallSink& sink) {
   if (head.method == Method::kHealth || head.method == Method::kAuthenticate) {
     return context_->open(head, Grant::WithoutTenant(head), sink);
   }
-  absl::StatusOr<Grant> grant = context_->access.Admit(head, now.wall_ms, /*is_current=*/false);
-  if (grant.ok()) {
-    return context_->open(head, *std::move(grant), sink);
-  }
   // Clients make these calls before they log in. They then show nothing about a tenant's data.
   const bool is_public =
       head.token.empty() && (head.method == Method::kMemberList || head.method == Method::kStatus ||
                              head.method == Method::kAuthStatus);
+  absl::StatusOr<Grant> grant = context_->access.Admit(head, now.wall_ms, /*is_current=*/is_public);
+  if (grant.ok()) {
+    return context_->open(head, *std::move(grant), sink);
+  }
   return StartCall(*context_, is_public ? &MakeMaintenanceCall : &MakeDeferredCall, head,
                    Grant::WithoutTenant(head), sink);
 }
