@@ -30,6 +30,12 @@ struct Grant {
   }
 };
 
+// Clients make these calls before they log in. They then show nothing about a tenant's data.
+inline bool NeedsNoLogin(Method method) {
+  return method == Method::kMemberList || method == Method::kStatus ||
+         method == Method::kAuthStatus;
+}
+
 // Finds the tenant and the user of each call, and signs and checks tokens. A port has one tenant,
 // or else it is shared, and the caller's name chooses the tenant.
 class Access {

@@ -132,10 +132,7 @@ std::shared_ptr<Call> Front::Open(CallHead head, CallSink& sink) {
   if (head.method == Method::kHealth || head.method == Method::kAuthenticate) {
     return context_->open(head, Grant::WithoutTenant(head), sink);
   }
-  // Clients make these calls before they log in. They then show nothing about a tenant's data.
-  const bool is_public =
-      head.token.empty() && (head.method == Method::kMemberList || head.method == Method::kStatus ||
-                             head.method == Method::kAuthStatus);
+  const bool is_public = head.token.empty() && NeedsNoLogin(head.method);
   absl::StatusOr<Grant> grant = context_->access.Admit(head, now.wall_ms, /*is_current=*/is_public);
   if (grant.ok()) {
     return context_->open(head, *std::move(grant), sink);

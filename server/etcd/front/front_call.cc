@@ -140,6 +140,11 @@ void FrontCall::Review(TimePoint now) {
   absl::Status status = context_.member.CheckAvailable(now, requires_leader_);
   if (status.ok() && grant_.tenant != kNoTenant) {
     status = ReviewAccess();
+    // A lagging member admits such a call as anonymous, although authentication has started.
+    if (IsDenial(status) && grant_.password_version == 0 && NeedsNoLogin(method_)) {
+      grant_.tenant = kNoTenant;
+      return;
+    }
   }
   if (status.ok()) {
     return;

@@ -128,7 +128,7 @@ class FrontCall : public Call, public Task, public std::enable_shared_from_this<
   Context& context_;
   const Method method_;
   const bool requires_leader_;
-  const Grant grant_;
+  Grant grant_;
   const uint64_t serial_;
   const TimePoint started_;
   Budget::Lease lease_;
