@@ -79,13 +79,13 @@ func TestKvorumctlManagesTenants(t *testing.T) {
 func TestKvorumctlShowsTenantsInStatusAndHistory(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Size: 1, TenantFlags: []string{"--max-bytes=1MiB"}})
-	requireEqual(t, "a warning about a tenant", strings.Contains(c.Ctl("status"), "WARNING: tenant"), false)
+	requireEqual(t, "a warning about a tenant", strings.Contains(c.Ctl("status"), "Tenant test"), false)
 	value := strings.Repeat("classified", 90_000)
 	ok(c.Client(clientv3.Config{}).Put(bounded(t), "key", value))(t)
 	requireCtl(t, c, 1, "add --yes", "tenant", "import", cluster.Tenant, saveSnapshot(t, c), "--replace")
 	c.Ctl("tenant", "import", cluster.Tenant, saveSnapshot(t, c), "--replace", "--yes")
 	c.Ctl("tenant", "bind", cluster.Tenant, "--principal=User:alice", "--password-file", c.File("password", "classified"))
-	requireCtl(t, c, 0, `(?s)\ntest +serving.*tenant test is 85% full`, "status")
+	requireCtl(t, c, 0, `(?s)data plane degraded.*Tenant test has used 85%.*\ntest +serving`, "status")
 	requireCtl(t, c, 0, `"tenants": \[\{"name": "test"`, "status", "-o=json")
 	requireCtl(t, c, 0, `(?s)tenant "?test"?: .*User:alice.*"test": create`, "history", "--kind=tenant")
 

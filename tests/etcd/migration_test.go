@@ -235,6 +235,7 @@ func TestMigrationCanBeRepeatedAfterAnInterruption(t *testing.T) {
 		}
 		return nil
 	})
+	requireCtl(t, c, 0, `"text": "Tenant test does not serve[^}]*"kind": "tenant_importing"`, "status", "-o=json")
 	c.Leader().Kill()
 	c.Ctl("tenant", "import", cluster.Tenant, file, "--replace", "--yes")
 	c.AwaitHealthy()

@@ -484,6 +484,21 @@ tests:
         exp_samples:
           - {labels: '{alertname="KvorumBrokersLagging"}', value: 1}
 
+  - name: one tenant runs out of leases, and the import of another does not finish
+    interval: 1m
+    input_series:
+      - *up
+      - *active
+      - {series: 'kvorum_health_problems{job="kvorum",instance="a",kind="tenant_leases_filling"}', values: '0+0x4 1+0x30'}
+      - {series: 'kvorum_health_problems{job="kvorum",instance="a",kind="tenant_importing"}', values: '0+0x4 1+0x30'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 9m, exp_samples: []}
+      - expr: *firing
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="KvorumTenantLeasesFilling"}', value: 1}
+          - {labels: '{alertname="KvorumTenantImportUnfinished"}', value: 1}
+
   - name: a restored cluster is not resumed
     interval: 1m
     input_series:

@@ -14,9 +14,6 @@
 namespace kvorum::client::cli {
 namespace {
 
-// The alert KvorumTenantFilling uses the same threshold.
-constexpr int64_t kNearlyFullTenantPercent = 80;
-
 int64_t TenantUsePercent(const v1::TenantInfo& tenant) {
   return 100 * tenant.bytes() / std::max<int64_t>(tenant.limits().max_bytes(), 1);
 }
@@ -38,12 +35,6 @@ std::string TenantPrincipalsText(const v1::TenantInfo& tenant) {
 
 std::string TenantPortText(const v1::TenantInfo& tenant) {
   return tenant.has_port() ? tenant.port().port() : "shared";
-}
-
-bool IsAnonymousOnSharedPort(const v1::TenantInfo& tenant) {
-  return tenant.port().port() == "shared" &&
-         std::ranges::count(tenant.bindings(), "User:ANONYMOUS",
-                            &v1::TenantInfo::Binding::principal) > 0;
 }
 
 }  // namespace
@@ -153,20 +144,6 @@ void PrintTenantStatus(std::ostream& out, const v1::ListTenantsResponse& list) {
   }
   out << "\n";
   PrintTenantTable(out, list);
-  for (const v1::TenantInfo& tenant : list.tenants()) {
-    if (IsAnonymousOnSharedPort(tenant)) {
-      out << Format(
-          "WARNING: the anonymous tenant {0} shares its port, so a client whose login is missing "
-          "uses it. Run `kvorumctl tenant alter {0} --port NUMBER`\n",
-          tenant.name());
-    }
-    if (TenantUsePercent(tenant) >= kNearlyFullTenantPercent) {
-      out << Format(
-          "WARNING: tenant {0} is {1}% full. Delete keys, or run `kvorumctl tenant alter {0} "
-          "--max-bytes SIZE`\n",
-          tenant.name(), TenantUsePercent(tenant));
-    }
-  }
 }
 
 }  // namespace kvorum::client::cli

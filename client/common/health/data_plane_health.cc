@@ -8,6 +8,7 @@
 
 #include "client/common/health/findings.h"
 #include "client/common/health/service_health.h"
+#include "client/common/health/tenant_health.h"
 
 namespace kvorum::health {
 namespace {
@@ -190,15 +191,20 @@ int64_t OnlinePartitions(const v1::DataPlaneStatus& status) {
 }
 
 std::string DataPlaneSummary(const v1::DataPlaneStatus& status) {
+  const std::string tenants =
+      status.tenant_count() == 0
+          ? ""
+          : ShareText(status.serving_tenant_count(), status.tenant_count(), "tenant") + " serving.";
   if (status.broker_count() == 0 && status.partition_count() == 0) {
-    return "No brokers are registered.";
+    return tenants.empty() ? "No brokers are registered." : tenants;
   }
-  return fmt::format("{} active, and {} online.{}",
+  return fmt::format("{} active, and {} online.{}{}",
                      ShareText(status.active_broker_count(), status.broker_count(), "broker"),
                      ShareText(OnlinePartitions(status), status.partition_count(), "partition"),
                      status.drained_brokers().empty()
                          ? ""
-                         : fmt::format(" {} drained.", BrokersAre(status.drained_brokers())));
+                         : fmt::format(" {} drained.", BrokersAre(status.drained_brokers())),
+                     tenants.empty() ? "" : " " + tenants);
 }
 
 }  // namespace
@@ -219,6 +225,7 @@ void AssessDataPlane(const v1::DataPlaneStatus& status, v1::HealthReport& report
   AddLeaseProblem(status, report);
   AddBrokerProblems(status, report);
   AddStoreProblems(status, report);
+  AddTenantProblems(status, report);
   AddMemoryProblem(status.room(), report);
   *report.mutable_lagging_brokers() = status.lagging_brokers();
   const bool is_unavailable =

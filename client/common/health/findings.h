@@ -55,6 +55,11 @@ enum class Kind {
   kBrokersStalled,
   kStoreFilling,
   kMemoryFilling,
+  kTenantImporting,
+  kTenantFull,
+  kTenantFilling,
+  kTenantLeasesFilling,
+  kTenantSharesPort,
   kBrokersRefused,
   kLocksWaiting,
 };
@@ -94,6 +99,11 @@ inline constexpr auto kKindNames = std::to_array<std::string_view>({"no_leader",
                                                                     "brokers_stalled",
                                                                     "store_filling",
                                                                     "memory_filling",
+                                                                    "tenant_importing",
+                                                                    "tenant_full",
+                                                                    "tenant_filling",
+                                                                    "tenant_leases_filling",
+                                                                    "tenant_shares_port",
                                                                     "brokers_refused",
                                                                     "locks_waiting"});
 static_assert(kKindNames.size() == static_cast<size_t>(Kind::kLocksWaiting) + 1);

@@ -86,6 +86,64 @@ func (DiskState) EnumDescriptor() ([]byte, []int) {
 	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{0}
 }
 
+type DataPlaneStatus_TenantProblem_Cause int32
+
+const (
+	DataPlaneStatus_TenantProblem_CAUSE_UNSPECIFIED DataPlaneStatus_TenantProblem_Cause = 0
+	DataPlaneStatus_TenantProblem_CAUSE_IMPORT      DataPlaneStatus_TenantProblem_Cause = 1 // it does not serve until an import finishes
+	DataPlaneStatus_TenantProblem_CAUSE_FULL        DataPlaneStatus_TenantProblem_Cause = 2 // its keys leave no room for a large write
+	DataPlaneStatus_TenantProblem_CAUSE_KEYS        DataPlaneStatus_TenantProblem_Cause = 3 // they have used at least 80% of their limit
+	DataPlaneStatus_TenantProblem_CAUSE_LEASES      DataPlaneStatus_TenantProblem_Cause = 4 // likewise
+	DataPlaneStatus_TenantProblem_CAUSE_SHARED_PORT DataPlaneStatus_TenantProblem_Cause = 5 // it is anonymous, and other tenants use its port
+)
+
+// Enum value maps for DataPlaneStatus_TenantProblem_Cause.
+var (
+	DataPlaneStatus_TenantProblem_Cause_name = map[int32]string{
+		0: "CAUSE_UNSPECIFIED",
+		1: "CAUSE_IMPORT",
+		2: "CAUSE_FULL",
+		3: "CAUSE_KEYS",
+		4: "CAUSE_LEASES",
+		5: "CAUSE_SHARED_PORT",
+	}
+	DataPlaneStatus_TenantProblem_Cause_value = map[string]int32{
+		"CAUSE_UNSPECIFIED": 0,
+		"CAUSE_IMPORT":      1,
+		"CAUSE_FULL":        2,
+		"CAUSE_KEYS":        3,
+		"CAUSE_LEASES":      4,
+		"CAUSE_SHARED_PORT": 5,
+	}
+)
+
+func (x DataPlaneStatus_TenantProblem_Cause) Enum() *DataPlaneStatus_TenantProblem_Cause {
+	p := new(DataPlaneStatus_TenantProblem_Cause)
+	*p = x
+	return p
+}
+
+func (x DataPlaneStatus_TenantProblem_Cause) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (DataPlaneStatus_TenantProblem_Cause) Descriptor() protoreflect.EnumDescriptor {
+	return file_kvorum_v1_quorum_proto_enumTypes[1].Descriptor()
+}
+
+func (DataPlaneStatus_TenantProblem_Cause) Type() protoreflect.EnumType {
+	return &file_kvorum_v1_quorum_proto_enumTypes[1]
+}
+
+func (x DataPlaneStatus_TenantProblem_Cause) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use DataPlaneStatus_TenantProblem_Cause.Descriptor instead.
+func (DataPlaneStatus_TenantProblem_Cause) EnumDescriptor() ([]byte, []int) {
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 4, 0}
+}
+
 // A voter's replica key and its controller address.
 type QuorumVoter struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
@@ -1140,14 +1198,17 @@ type DataPlaneStatus struct {
 	// After a restore or a recovery, the time until locks are granted again. 0: they are granted.
 	LockWaitMs int64 `protobuf:"varint,80,opt,name=lock_wait_ms,json=lockWaitMs,proto3" json:"lock_wait_ms,omitempty"`
 	// The Kafka listener is closed after a restore or a recovery, until KafkaService.ResumeKafka.
-	KafkaListenerHeld bool                                `protobuf:"varint,20,opt,name=kafka_listener_held,json=kafkaListenerHeld,proto3" json:"kafka_listener_held,omitempty"`
-	DrainedBrokers    []int32                             `protobuf:"varint,21,rep,packed,name=drained_brokers,json=drainedBrokers,proto3" json:"drained_brokers,omitempty"`
-	RefusedBrokers    []*DataPlaneStatus_RefusedBroker    `protobuf:"bytes,22,rep,name=refused_brokers,json=refusedBrokers,proto3" json:"refused_brokers,omitempty"`             // by id
-	StalledBrokers    []int32                             `protobuf:"varint,23,rep,packed,name=stalled_brokers,json=stalledBrokers,proto3" json:"stalled_brokers,omitempty"`     // see StalledBrokersRecord
-	LacksKafkaHistory bool                                `protobuf:"varint,24,opt,name=lacks_kafka_history,json=lacksKafkaHistory,proto3" json:"lacks_kafka_history,omitempty"` // a Kafka cluster's level is too low for KafkaHistoryRecord
-	FillingNamespaces []*DataPlaneStatus_FillingNamespace `protobuf:"bytes,50,rep,name=filling_namespaces,json=fillingNamespaces,proto3" json:"filling_namespaces,omitempty"`    // the 10 fullest, in descending order
-	FillingSessions   []*DataPlaneStatus_FillingSession   `protobuf:"bytes,70,rep,name=filling_sessions,json=fillingSessions,proto3" json:"filling_sessions,omitempty"`          // the 10 fullest, in descending order
-	Room              *DataPlaneStatus_Room               `protobuf:"bytes,90,opt,name=room,proto3" json:"room,omitempty"`                                                       // absent without tenants
+	KafkaListenerHeld  bool                                `protobuf:"varint,20,opt,name=kafka_listener_held,json=kafkaListenerHeld,proto3" json:"kafka_listener_held,omitempty"`
+	DrainedBrokers     []int32                             `protobuf:"varint,21,rep,packed,name=drained_brokers,json=drainedBrokers,proto3" json:"drained_brokers,omitempty"`
+	RefusedBrokers     []*DataPlaneStatus_RefusedBroker    `protobuf:"bytes,22,rep,name=refused_brokers,json=refusedBrokers,proto3" json:"refused_brokers,omitempty"`             // by id
+	StalledBrokers     []int32                             `protobuf:"varint,23,rep,packed,name=stalled_brokers,json=stalledBrokers,proto3" json:"stalled_brokers,omitempty"`     // see StalledBrokersRecord
+	LacksKafkaHistory  bool                                `protobuf:"varint,24,opt,name=lacks_kafka_history,json=lacksKafkaHistory,proto3" json:"lacks_kafka_history,omitempty"` // a Kafka cluster's level is too low for KafkaHistoryRecord
+	FillingNamespaces  []*DataPlaneStatus_FillingNamespace `protobuf:"bytes,50,rep,name=filling_namespaces,json=fillingNamespaces,proto3" json:"filling_namespaces,omitempty"`    // the 10 fullest, in descending order
+	FillingSessions    []*DataPlaneStatus_FillingSession   `protobuf:"bytes,70,rep,name=filling_sessions,json=fillingSessions,proto3" json:"filling_sessions,omitempty"`          // the 10 fullest, in descending order
+	Room               *DataPlaneStatus_Room               `protobuf:"bytes,90,opt,name=room,proto3" json:"room,omitempty"`                                                       // absent without tenants
+	TenantProblems     []*DataPlaneStatus_TenantProblem    `protobuf:"bytes,91,rep,name=tenant_problems,json=tenantProblems,proto3" json:"tenant_problems,omitempty"`             // the 10 fullest of each cause
+	TenantCount        int32                               `protobuf:"varint,92,opt,name=tenant_count,json=tenantCount,proto3" json:"tenant_count,omitempty"`
+	ServingTenantCount int32                               `protobuf:"varint,93,opt,name=serving_tenant_count,json=servingTenantCount,proto3" json:"serving_tenant_count,omitempty"`
 	// The longest recent delay of the leader's Kafka listener. 0 unless it is overloaded.
 	KafkaListenerDelayMs   int64                                 `protobuf:"varint,30,opt,name=kafka_listener_delay_ms,json=kafkaListenerDelayMs,proto3" json:"kafka_listener_delay_ms,omitempty"`
 	DeclinedPartitions     []*DataPlaneStatus_DeclinedPartitions `protobuf:"bytes,25,rep,name=declined_partitions,json=declinedPartitions,proto3" json:"declined_partitions,omitempty"`
@@ -1331,6 +1392,27 @@ func (x *DataPlaneStatus) GetRoom() *DataPlaneStatus_Room {
 		return x.Room
 	}
 	return nil
+}
+
+func (x *DataPlaneStatus) GetTenantProblems() []*DataPlaneStatus_TenantProblem {
+	if x != nil {
+		return x.TenantProblems
+	}
+	return nil
+}
+
+func (x *DataPlaneStatus) GetTenantCount() int32 {
+	if x != nil {
+		return x.TenantCount
+	}
+	return 0
+}
+
+func (x *DataPlaneStatus) GetServingTenantCount() int32 {
+	if x != nil {
+		return x.ServingTenantCount
+	}
+	return 0
 }
 
 func (x *DataPlaneStatus) GetKafkaListenerDelayMs() int64 {
@@ -2177,6 +2259,67 @@ func (x *DataPlaneStatus_Room) GetDiskSize() int64 {
 	return 0
 }
 
+// A tenant that needs an operator.
+type DataPlaneStatus_TenantProblem struct {
+	state         protoimpl.MessageState              `protogen:"open.v1"`
+	Name          string                              `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Cause         DataPlaneStatus_TenantProblem_Cause `protobuf:"varint,2,opt,name=cause,proto3,enum=kvorum.v1.DataPlaneStatus_TenantProblem_Cause" json:"cause,omitempty"`
+	Percent       int64                               `protobuf:"varint,3,opt,name=percent,proto3" json:"percent,omitempty"` // of the limit
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DataPlaneStatus_TenantProblem) Reset() {
+	*x = DataPlaneStatus_TenantProblem{}
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DataPlaneStatus_TenantProblem) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DataPlaneStatus_TenantProblem) ProtoMessage() {}
+
+func (x *DataPlaneStatus_TenantProblem) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DataPlaneStatus_TenantProblem.ProtoReflect.Descriptor instead.
+func (*DataPlaneStatus_TenantProblem) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 4}
+}
+
+func (x *DataPlaneStatus_TenantProblem) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *DataPlaneStatus_TenantProblem) GetCause() DataPlaneStatus_TenantProblem_Cause {
+	if x != nil {
+		return x.Cause
+	}
+	return DataPlaneStatus_TenantProblem_CAUSE_UNSPECIFIED
+}
+
+func (x *DataPlaneStatus_TenantProblem) GetPercent() int64 {
+	if x != nil {
+		return x.Percent
+	}
+	return 0
+}
+
 // Partitions of one exclusive topic that a broker has recently failed to open.
 type DataPlaneStatus_DeclinedPartitions struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
@@ -2190,7 +2333,7 @@ type DataPlaneStatus_DeclinedPartitions struct {
 
 func (x *DataPlaneStatus_DeclinedPartitions) Reset() {
 	*x = DataPlaneStatus_DeclinedPartitions{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[26]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2202,7 +2345,7 @@ func (x *DataPlaneStatus_DeclinedPartitions) String() string {
 func (*DataPlaneStatus_DeclinedPartitions) ProtoMessage() {}
 
 func (x *DataPlaneStatus_DeclinedPartitions) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[26]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2215,7 +2358,7 @@ func (x *DataPlaneStatus_DeclinedPartitions) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use DataPlaneStatus_DeclinedPartitions.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_DeclinedPartitions) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 4}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 5}
 }
 
 func (x *DataPlaneStatus_DeclinedPartitions) GetBrokerId() int32 {
@@ -2260,7 +2403,7 @@ type DataPlaneStatus_UnservedPartition struct {
 
 func (x *DataPlaneStatus_UnservedPartition) Reset() {
 	*x = DataPlaneStatus_UnservedPartition{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[27]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2272,7 +2415,7 @@ func (x *DataPlaneStatus_UnservedPartition) String() string {
 func (*DataPlaneStatus_UnservedPartition) ProtoMessage() {}
 
 func (x *DataPlaneStatus_UnservedPartition) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[27]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2285,7 +2428,7 @@ func (x *DataPlaneStatus_UnservedPartition) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use DataPlaneStatus_UnservedPartition.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_UnservedPartition) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 5}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 6}
 }
 
 func (x *DataPlaneStatus_UnservedPartition) GetTopic() string {
@@ -2349,7 +2492,7 @@ type DataPlaneStatus_Service struct {
 
 func (x *DataPlaneStatus_Service) Reset() {
 	*x = DataPlaneStatus_Service{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[28]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2361,7 +2504,7 @@ func (x *DataPlaneStatus_Service) String() string {
 func (*DataPlaneStatus_Service) ProtoMessage() {}
 
 func (x *DataPlaneStatus_Service) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[28]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2374,7 +2517,7 @@ func (x *DataPlaneStatus_Service) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataPlaneStatus_Service.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_Service) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 6}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 7}
 }
 
 func (x *DataPlaneStatus_Service) GetTopic() string {
@@ -2485,7 +2628,7 @@ type DataPlaneStatus_Service_Partitions struct {
 
 func (x *DataPlaneStatus_Service_Partitions) Reset() {
 	*x = DataPlaneStatus_Service_Partitions{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[29]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2497,7 +2640,7 @@ func (x *DataPlaneStatus_Service_Partitions) String() string {
 func (*DataPlaneStatus_Service_Partitions) ProtoMessage() {}
 
 func (x *DataPlaneStatus_Service_Partitions) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[29]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2510,7 +2653,7 @@ func (x *DataPlaneStatus_Service_Partitions) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use DataPlaneStatus_Service_Partitions.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_Service_Partitions) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 6, 0}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 7, 0}
 }
 
 func (x *DataPlaneStatus_Service_Partitions) GetCount() int32 {
@@ -2537,7 +2680,7 @@ type DataPlaneStatus_Service_Moves struct {
 
 func (x *DataPlaneStatus_Service_Moves) Reset() {
 	*x = DataPlaneStatus_Service_Moves{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[30]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2549,7 +2692,7 @@ func (x *DataPlaneStatus_Service_Moves) String() string {
 func (*DataPlaneStatus_Service_Moves) ProtoMessage() {}
 
 func (x *DataPlaneStatus_Service_Moves) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[30]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2562,7 +2705,7 @@ func (x *DataPlaneStatus_Service_Moves) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataPlaneStatus_Service_Moves.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_Service_Moves) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 6, 1}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 7, 1}
 }
 
 func (x *DataPlaneStatus_Service_Moves) GetCause() string {
@@ -2663,7 +2806,7 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x05cause\x18\x01 \x01(\tR\x05cause\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x120\n" +
 	"\x14empty_data_directory\x18\x03 \x01(\bR\x12emptyDataDirectory\x12,\n" +
-	"\x12other_directory_id\x18\x04 \x01(\tR\x10otherDirectoryId\"\xaf\x1a\n" +
+	"\x12other_directory_id\x18\x04 \x01(\tR\x10otherDirectoryId\"\xd8\x1d\n" +
 	"\x0fDataPlaneStatus\x12!\n" +
 	"\fbroker_count\x18\x01 \x01(\x05R\vbrokerCount\x12.\n" +
 	"\x13active_broker_count\x18\x02 \x01(\x05R\x11activeBrokerCount\x12%\n" +
@@ -2686,7 +2829,10 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x13lacks_kafka_history\x18\x18 \x01(\bR\x11lacksKafkaHistory\x12Z\n" +
 	"\x12filling_namespaces\x182 \x03(\v2+.kvorum.v1.DataPlaneStatus.FillingNamespaceR\x11fillingNamespaces\x12T\n" +
 	"\x10filling_sessions\x18F \x03(\v2).kvorum.v1.DataPlaneStatus.FillingSessionR\x0ffillingSessions\x123\n" +
-	"\x04room\x18Z \x01(\v2\x1f.kvorum.v1.DataPlaneStatus.RoomR\x04room\x125\n" +
+	"\x04room\x18Z \x01(\v2\x1f.kvorum.v1.DataPlaneStatus.RoomR\x04room\x12Q\n" +
+	"\x0ftenant_problems\x18[ \x03(\v2(.kvorum.v1.DataPlaneStatus.TenantProblemR\x0etenantProblems\x12!\n" +
+	"\ftenant_count\x18\\ \x01(\x05R\vtenantCount\x120\n" +
+	"\x14serving_tenant_count\x18] \x01(\x05R\x12servingTenantCount\x125\n" +
 	"\x17kafka_listener_delay_ms\x18\x1e \x01(\x03R\x14kafkaListenerDelayMs\x12^\n" +
 	"\x13declined_partitions\x18\x19 \x03(\v2-.kvorum.v1.DataPlaneStatus.DeclinedPartitionsR\x12declinedPartitions\x12]\n" +
 	"\x13unserved_partitions\x18\x1a \x03(\v2,.kvorum.v1.DataPlaneStatus.UnservedPartitionR\x12unservedPartitions\x128\n" +
@@ -2714,7 +2860,20 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x0ehistory_memory\x18\x03 \x01(\x03R\rhistoryMemory\x12(\n" +
 	"\x10memory_at_limits\x18\x04 \x01(\x03R\x0ememoryAtLimits\x12$\n" +
 	"\x0edisk_at_limits\x18\x05 \x01(\x03R\fdiskAtLimits\x12\x1b\n" +
-	"\tdisk_size\x18\x06 \x01(\x03R\bdiskSize\x1a\x91\x01\n" +
+	"\tdisk_size\x18\x06 \x01(\x03R\bdiskSize\x1a\xfe\x01\n" +
+	"\rTenantProblem\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12D\n" +
+	"\x05cause\x18\x02 \x01(\x0e2..kvorum.v1.DataPlaneStatus.TenantProblem.CauseR\x05cause\x12\x18\n" +
+	"\apercent\x18\x03 \x01(\x03R\apercent\"y\n" +
+	"\x05Cause\x12\x15\n" +
+	"\x11CAUSE_UNSPECIFIED\x10\x00\x12\x10\n" +
+	"\fCAUSE_IMPORT\x10\x01\x12\x0e\n" +
+	"\n" +
+	"CAUSE_FULL\x10\x02\x12\x0e\n" +
+	"\n" +
+	"CAUSE_KEYS\x10\x03\x12\x10\n" +
+	"\fCAUSE_LEASES\x10\x04\x12\x15\n" +
+	"\x11CAUSE_SHARED_PORT\x10\x05\x1a\x91\x01\n" +
 	"\x12DeclinedPartitions\x12\x1b\n" +
 	"\tbroker_id\x18\x01 \x01(\x05R\bbrokerId\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12+\n" +
@@ -2845,104 +3004,108 @@ func file_kvorum_v1_quorum_proto_rawDescGZIP() []byte {
 	return file_kvorum_v1_quorum_proto_rawDescData
 }
 
-var file_kvorum_v1_quorum_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_kvorum_v1_quorum_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
+var file_kvorum_v1_quorum_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_kvorum_v1_quorum_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
 var file_kvorum_v1_quorum_proto_goTypes = []any{
 	(DiskState)(0),                             // 0: kvorum.v1.DiskState
-	(*QuorumVoter)(nil),                        // 1: kvorum.v1.QuorumVoter
-	(*QuorumView)(nil),                         // 2: kvorum.v1.QuorumView
-	(*AddVoterRequest)(nil),                    // 3: kvorum.v1.AddVoterRequest
-	(*AddVoterResponse)(nil),                   // 4: kvorum.v1.AddVoterResponse
-	(*RemoveVoterRequest)(nil),                 // 5: kvorum.v1.RemoveVoterRequest
-	(*RemoveVoterResponse)(nil),                // 6: kvorum.v1.RemoveVoterResponse
-	(*UpdateVoterRequest)(nil),                 // 7: kvorum.v1.UpdateVoterRequest
-	(*UpdateVoterResponse)(nil),                // 8: kvorum.v1.UpdateVoterResponse
-	(*TransferLeadershipRequest)(nil),          // 9: kvorum.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil),         // 10: kvorum.v1.TransferLeadershipResponse
-	(*DescribeClusterRequest)(nil),             // 11: kvorum.v1.DescribeClusterRequest
-	(*ControllerNode)(nil),                     // 12: kvorum.v1.ControllerNode
-	(*DescribeClusterResponse)(nil),            // 13: kvorum.v1.DescribeClusterResponse
-	(*DescribeQuorumRequest)(nil),              // 14: kvorum.v1.DescribeQuorumRequest
-	(*ReplicaStatus)(nil),                      // 15: kvorum.v1.ReplicaStatus
-	(*AddressProblem)(nil),                     // 16: kvorum.v1.AddressProblem
-	(*DataPlaneStatus)(nil),                    // 17: kvorum.v1.DataPlaneStatus
-	(*NodeSecurity)(nil),                       // 18: kvorum.v1.NodeSecurity
-	(*GenerationSummary)(nil),                  // 19: kvorum.v1.GenerationSummary
-	(*DescribeQuorumResponse)(nil),             // 20: kvorum.v1.DescribeQuorumResponse
-	(*SnapshotCopyProgress)(nil),               // 21: kvorum.v1.SnapshotCopyProgress
-	(*Rival)(nil),                              // 22: kvorum.v1.Rival
-	(*DataPlaneStatus_RefusedBroker)(nil),      // 23: kvorum.v1.DataPlaneStatus.RefusedBroker
-	(*DataPlaneStatus_FillingNamespace)(nil),   // 24: kvorum.v1.DataPlaneStatus.FillingNamespace
-	(*DataPlaneStatus_FillingSession)(nil),     // 25: kvorum.v1.DataPlaneStatus.FillingSession
-	(*DataPlaneStatus_Room)(nil),               // 26: kvorum.v1.DataPlaneStatus.Room
-	(*DataPlaneStatus_DeclinedPartitions)(nil), // 27: kvorum.v1.DataPlaneStatus.DeclinedPartitions
-	(*DataPlaneStatus_UnservedPartition)(nil),  // 28: kvorum.v1.DataPlaneStatus.UnservedPartition
-	(*DataPlaneStatus_Service)(nil),            // 29: kvorum.v1.DataPlaneStatus.Service
-	(*DataPlaneStatus_Service_Partitions)(nil), // 30: kvorum.v1.DataPlaneStatus.Service.Partitions
-	(*DataPlaneStatus_Service_Moves)(nil),      // 31: kvorum.v1.DataPlaneStatus.Service.Moves
-	(*Endpoint)(nil),                           // 32: kvorum.v1.Endpoint
-	(*ResponseHeader)(nil),                     // 33: kvorum.v1.ResponseHeader
-	(PartitionOwner_State)(0),                  // 34: kvorum.v1.PartitionOwner.State
+	(DataPlaneStatus_TenantProblem_Cause)(0),   // 1: kvorum.v1.DataPlaneStatus.TenantProblem.Cause
+	(*QuorumVoter)(nil),                        // 2: kvorum.v1.QuorumVoter
+	(*QuorumView)(nil),                         // 3: kvorum.v1.QuorumView
+	(*AddVoterRequest)(nil),                    // 4: kvorum.v1.AddVoterRequest
+	(*AddVoterResponse)(nil),                   // 5: kvorum.v1.AddVoterResponse
+	(*RemoveVoterRequest)(nil),                 // 6: kvorum.v1.RemoveVoterRequest
+	(*RemoveVoterResponse)(nil),                // 7: kvorum.v1.RemoveVoterResponse
+	(*UpdateVoterRequest)(nil),                 // 8: kvorum.v1.UpdateVoterRequest
+	(*UpdateVoterResponse)(nil),                // 9: kvorum.v1.UpdateVoterResponse
+	(*TransferLeadershipRequest)(nil),          // 10: kvorum.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil),         // 11: kvorum.v1.TransferLeadershipResponse
+	(*DescribeClusterRequest)(nil),             // 12: kvorum.v1.DescribeClusterRequest
+	(*ControllerNode)(nil),                     // 13: kvorum.v1.ControllerNode
+	(*DescribeClusterResponse)(nil),            // 14: kvorum.v1.DescribeClusterResponse
+	(*DescribeQuorumRequest)(nil),              // 15: kvorum.v1.DescribeQuorumRequest
+	(*ReplicaStatus)(nil),                      // 16: kvorum.v1.ReplicaStatus
+	(*AddressProblem)(nil),                     // 17: kvorum.v1.AddressProblem
+	(*DataPlaneStatus)(nil),                    // 18: kvorum.v1.DataPlaneStatus
+	(*NodeSecurity)(nil),                       // 19: kvorum.v1.NodeSecurity
+	(*GenerationSummary)(nil),                  // 20: kvorum.v1.GenerationSummary
+	(*DescribeQuorumResponse)(nil),             // 21: kvorum.v1.DescribeQuorumResponse
+	(*SnapshotCopyProgress)(nil),               // 22: kvorum.v1.SnapshotCopyProgress
+	(*Rival)(nil),                              // 23: kvorum.v1.Rival
+	(*DataPlaneStatus_RefusedBroker)(nil),      // 24: kvorum.v1.DataPlaneStatus.RefusedBroker
+	(*DataPlaneStatus_FillingNamespace)(nil),   // 25: kvorum.v1.DataPlaneStatus.FillingNamespace
+	(*DataPlaneStatus_FillingSession)(nil),     // 26: kvorum.v1.DataPlaneStatus.FillingSession
+	(*DataPlaneStatus_Room)(nil),               // 27: kvorum.v1.DataPlaneStatus.Room
+	(*DataPlaneStatus_TenantProblem)(nil),      // 28: kvorum.v1.DataPlaneStatus.TenantProblem
+	(*DataPlaneStatus_DeclinedPartitions)(nil), // 29: kvorum.v1.DataPlaneStatus.DeclinedPartitions
+	(*DataPlaneStatus_UnservedPartition)(nil),  // 30: kvorum.v1.DataPlaneStatus.UnservedPartition
+	(*DataPlaneStatus_Service)(nil),            // 31: kvorum.v1.DataPlaneStatus.Service
+	(*DataPlaneStatus_Service_Partitions)(nil), // 32: kvorum.v1.DataPlaneStatus.Service.Partitions
+	(*DataPlaneStatus_Service_Moves)(nil),      // 33: kvorum.v1.DataPlaneStatus.Service.Moves
+	(*Endpoint)(nil),                           // 34: kvorum.v1.Endpoint
+	(*ResponseHeader)(nil),                     // 35: kvorum.v1.ResponseHeader
+	(PartitionOwner_State)(0),                  // 36: kvorum.v1.PartitionOwner.State
 }
 var file_kvorum_v1_quorum_proto_depIdxs = []int32{
-	32, // 0: kvorum.v1.QuorumVoter.controller_endpoint:type_name -> kvorum.v1.Endpoint
-	1,  // 1: kvorum.v1.QuorumView.voters:type_name -> kvorum.v1.QuorumVoter
-	1,  // 2: kvorum.v1.AddVoterRequest.voter:type_name -> kvorum.v1.QuorumVoter
-	33, // 3: kvorum.v1.AddVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
-	2,  // 4: kvorum.v1.AddVoterResponse.quorum:type_name -> kvorum.v1.QuorumView
-	33, // 5: kvorum.v1.RemoveVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
-	2,  // 6: kvorum.v1.RemoveVoterResponse.quorum:type_name -> kvorum.v1.QuorumView
-	1,  // 7: kvorum.v1.UpdateVoterRequest.voter:type_name -> kvorum.v1.QuorumVoter
-	33, // 8: kvorum.v1.UpdateVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
-	2,  // 9: kvorum.v1.UpdateVoterResponse.quorum:type_name -> kvorum.v1.QuorumView
-	33, // 10: kvorum.v1.TransferLeadershipResponse.header:type_name -> kvorum.v1.ResponseHeader
-	2,  // 11: kvorum.v1.TransferLeadershipResponse.quorum:type_name -> kvorum.v1.QuorumView
-	32, // 12: kvorum.v1.ControllerNode.controller_endpoint:type_name -> kvorum.v1.Endpoint
-	33, // 13: kvorum.v1.DescribeClusterResponse.header:type_name -> kvorum.v1.ResponseHeader
-	12, // 14: kvorum.v1.DescribeClusterResponse.controllers:type_name -> kvorum.v1.ControllerNode
-	32, // 15: kvorum.v1.ReplicaStatus.controller_endpoint:type_name -> kvorum.v1.Endpoint
+	34, // 0: kvorum.v1.QuorumVoter.controller_endpoint:type_name -> kvorum.v1.Endpoint
+	2,  // 1: kvorum.v1.QuorumView.voters:type_name -> kvorum.v1.QuorumVoter
+	2,  // 2: kvorum.v1.AddVoterRequest.voter:type_name -> kvorum.v1.QuorumVoter
+	35, // 3: kvorum.v1.AddVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	3,  // 4: kvorum.v1.AddVoterResponse.quorum:type_name -> kvorum.v1.QuorumView
+	35, // 5: kvorum.v1.RemoveVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	3,  // 6: kvorum.v1.RemoveVoterResponse.quorum:type_name -> kvorum.v1.QuorumView
+	2,  // 7: kvorum.v1.UpdateVoterRequest.voter:type_name -> kvorum.v1.QuorumVoter
+	35, // 8: kvorum.v1.UpdateVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	3,  // 9: kvorum.v1.UpdateVoterResponse.quorum:type_name -> kvorum.v1.QuorumView
+	35, // 10: kvorum.v1.TransferLeadershipResponse.header:type_name -> kvorum.v1.ResponseHeader
+	3,  // 11: kvorum.v1.TransferLeadershipResponse.quorum:type_name -> kvorum.v1.QuorumView
+	34, // 12: kvorum.v1.ControllerNode.controller_endpoint:type_name -> kvorum.v1.Endpoint
+	35, // 13: kvorum.v1.DescribeClusterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	13, // 14: kvorum.v1.DescribeClusterResponse.controllers:type_name -> kvorum.v1.ControllerNode
+	34, // 15: kvorum.v1.ReplicaStatus.controller_endpoint:type_name -> kvorum.v1.Endpoint
 	0,  // 16: kvorum.v1.ReplicaStatus.disk:type_name -> kvorum.v1.DiskState
-	16, // 17: kvorum.v1.ReplicaStatus.address_problem:type_name -> kvorum.v1.AddressProblem
-	23, // 18: kvorum.v1.DataPlaneStatus.refused_brokers:type_name -> kvorum.v1.DataPlaneStatus.RefusedBroker
-	24, // 19: kvorum.v1.DataPlaneStatus.filling_namespaces:type_name -> kvorum.v1.DataPlaneStatus.FillingNamespace
-	25, // 20: kvorum.v1.DataPlaneStatus.filling_sessions:type_name -> kvorum.v1.DataPlaneStatus.FillingSession
-	26, // 21: kvorum.v1.DataPlaneStatus.room:type_name -> kvorum.v1.DataPlaneStatus.Room
-	27, // 22: kvorum.v1.DataPlaneStatus.declined_partitions:type_name -> kvorum.v1.DataPlaneStatus.DeclinedPartitions
-	28, // 23: kvorum.v1.DataPlaneStatus.unserved_partitions:type_name -> kvorum.v1.DataPlaneStatus.UnservedPartition
-	29, // 24: kvorum.v1.DataPlaneStatus.services:type_name -> kvorum.v1.DataPlaneStatus.Service
-	33, // 25: kvorum.v1.DescribeQuorumResponse.header:type_name -> kvorum.v1.ResponseHeader
-	15, // 26: kvorum.v1.DescribeQuorumResponse.voters:type_name -> kvorum.v1.ReplicaStatus
-	15, // 27: kvorum.v1.DescribeQuorumResponse.observers:type_name -> kvorum.v1.ReplicaStatus
-	1,  // 28: kvorum.v1.DescribeQuorumResponse.committed_voters:type_name -> kvorum.v1.QuorumVoter
-	18, // 29: kvorum.v1.DescribeQuorumResponse.security:type_name -> kvorum.v1.NodeSecurity
-	17, // 30: kvorum.v1.DescribeQuorumResponse.data_plane:type_name -> kvorum.v1.DataPlaneStatus
-	19, // 31: kvorum.v1.DescribeQuorumResponse.generation_summary:type_name -> kvorum.v1.GenerationSummary
-	22, // 32: kvorum.v1.DescribeQuorumResponse.rivals:type_name -> kvorum.v1.Rival
-	21, // 33: kvorum.v1.DescribeQuorumResponse.snapshot_copy:type_name -> kvorum.v1.SnapshotCopyProgress
-	34, // 34: kvorum.v1.DataPlaneStatus.UnservedPartition.state:type_name -> kvorum.v1.PartitionOwner.State
-	30, // 35: kvorum.v1.DataPlaneStatus.Service.unassigned:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
-	30, // 36: kvorum.v1.DataPlaneStatus.Service.parked_by_controller:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
-	30, // 37: kvorum.v1.DataPlaneStatus.Service.parked_by_operator:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
-	31, // 38: kvorum.v1.DataPlaneStatus.Service.moves:type_name -> kvorum.v1.DataPlaneStatus.Service.Moves
-	30, // 39: kvorum.v1.DataPlaneStatus.Service.oversized:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
-	30, // 40: kvorum.v1.DataPlaneStatus.Service.without_standby:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
-	14, // 41: kvorum.v1.QuorumService.DescribeQuorum:input_type -> kvorum.v1.DescribeQuorumRequest
-	11, // 42: kvorum.v1.QuorumService.DescribeCluster:input_type -> kvorum.v1.DescribeClusterRequest
-	3,  // 43: kvorum.v1.QuorumService.AddVoter:input_type -> kvorum.v1.AddVoterRequest
-	5,  // 44: kvorum.v1.QuorumService.RemoveVoter:input_type -> kvorum.v1.RemoveVoterRequest
-	7,  // 45: kvorum.v1.QuorumService.UpdateVoter:input_type -> kvorum.v1.UpdateVoterRequest
-	9,  // 46: kvorum.v1.QuorumService.TransferLeadership:input_type -> kvorum.v1.TransferLeadershipRequest
-	20, // 47: kvorum.v1.QuorumService.DescribeQuorum:output_type -> kvorum.v1.DescribeQuorumResponse
-	13, // 48: kvorum.v1.QuorumService.DescribeCluster:output_type -> kvorum.v1.DescribeClusterResponse
-	4,  // 49: kvorum.v1.QuorumService.AddVoter:output_type -> kvorum.v1.AddVoterResponse
-	6,  // 50: kvorum.v1.QuorumService.RemoveVoter:output_type -> kvorum.v1.RemoveVoterResponse
-	8,  // 51: kvorum.v1.QuorumService.UpdateVoter:output_type -> kvorum.v1.UpdateVoterResponse
-	10, // 52: kvorum.v1.QuorumService.TransferLeadership:output_type -> kvorum.v1.TransferLeadershipResponse
-	47, // [47:53] is the sub-list for method output_type
-	41, // [41:47] is the sub-list for method input_type
-	41, // [41:41] is the sub-list for extension type_name
-	41, // [41:41] is the sub-list for extension extendee
-	0,  // [0:41] is the sub-list for field type_name
+	17, // 17: kvorum.v1.ReplicaStatus.address_problem:type_name -> kvorum.v1.AddressProblem
+	24, // 18: kvorum.v1.DataPlaneStatus.refused_brokers:type_name -> kvorum.v1.DataPlaneStatus.RefusedBroker
+	25, // 19: kvorum.v1.DataPlaneStatus.filling_namespaces:type_name -> kvorum.v1.DataPlaneStatus.FillingNamespace
+	26, // 20: kvorum.v1.DataPlaneStatus.filling_sessions:type_name -> kvorum.v1.DataPlaneStatus.FillingSession
+	27, // 21: kvorum.v1.DataPlaneStatus.room:type_name -> kvorum.v1.DataPlaneStatus.Room
+	28, // 22: kvorum.v1.DataPlaneStatus.tenant_problems:type_name -> kvorum.v1.DataPlaneStatus.TenantProblem
+	29, // 23: kvorum.v1.DataPlaneStatus.declined_partitions:type_name -> kvorum.v1.DataPlaneStatus.DeclinedPartitions
+	30, // 24: kvorum.v1.DataPlaneStatus.unserved_partitions:type_name -> kvorum.v1.DataPlaneStatus.UnservedPartition
+	31, // 25: kvorum.v1.DataPlaneStatus.services:type_name -> kvorum.v1.DataPlaneStatus.Service
+	35, // 26: kvorum.v1.DescribeQuorumResponse.header:type_name -> kvorum.v1.ResponseHeader
+	16, // 27: kvorum.v1.DescribeQuorumResponse.voters:type_name -> kvorum.v1.ReplicaStatus
+	16, // 28: kvorum.v1.DescribeQuorumResponse.observers:type_name -> kvorum.v1.ReplicaStatus
+	2,  // 29: kvorum.v1.DescribeQuorumResponse.committed_voters:type_name -> kvorum.v1.QuorumVoter
+	19, // 30: kvorum.v1.DescribeQuorumResponse.security:type_name -> kvorum.v1.NodeSecurity
+	18, // 31: kvorum.v1.DescribeQuorumResponse.data_plane:type_name -> kvorum.v1.DataPlaneStatus
+	20, // 32: kvorum.v1.DescribeQuorumResponse.generation_summary:type_name -> kvorum.v1.GenerationSummary
+	23, // 33: kvorum.v1.DescribeQuorumResponse.rivals:type_name -> kvorum.v1.Rival
+	22, // 34: kvorum.v1.DescribeQuorumResponse.snapshot_copy:type_name -> kvorum.v1.SnapshotCopyProgress
+	1,  // 35: kvorum.v1.DataPlaneStatus.TenantProblem.cause:type_name -> kvorum.v1.DataPlaneStatus.TenantProblem.Cause
+	36, // 36: kvorum.v1.DataPlaneStatus.UnservedPartition.state:type_name -> kvorum.v1.PartitionOwner.State
+	32, // 37: kvorum.v1.DataPlaneStatus.Service.unassigned:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	32, // 38: kvorum.v1.DataPlaneStatus.Service.parked_by_controller:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	32, // 39: kvorum.v1.DataPlaneStatus.Service.parked_by_operator:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	33, // 40: kvorum.v1.DataPlaneStatus.Service.moves:type_name -> kvorum.v1.DataPlaneStatus.Service.Moves
+	32, // 41: kvorum.v1.DataPlaneStatus.Service.oversized:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	32, // 42: kvorum.v1.DataPlaneStatus.Service.without_standby:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	15, // 43: kvorum.v1.QuorumService.DescribeQuorum:input_type -> kvorum.v1.DescribeQuorumRequest
+	12, // 44: kvorum.v1.QuorumService.DescribeCluster:input_type -> kvorum.v1.DescribeClusterRequest
+	4,  // 45: kvorum.v1.QuorumService.AddVoter:input_type -> kvorum.v1.AddVoterRequest
+	6,  // 46: kvorum.v1.QuorumService.RemoveVoter:input_type -> kvorum.v1.RemoveVoterRequest
+	8,  // 47: kvorum.v1.QuorumService.UpdateVoter:input_type -> kvorum.v1.UpdateVoterRequest
+	10, // 48: kvorum.v1.QuorumService.TransferLeadership:input_type -> kvorum.v1.TransferLeadershipRequest
+	21, // 49: kvorum.v1.QuorumService.DescribeQuorum:output_type -> kvorum.v1.DescribeQuorumResponse
+	14, // 50: kvorum.v1.QuorumService.DescribeCluster:output_type -> kvorum.v1.DescribeClusterResponse
+	5,  // 51: kvorum.v1.QuorumService.AddVoter:output_type -> kvorum.v1.AddVoterResponse
+	7,  // 52: kvorum.v1.QuorumService.RemoveVoter:output_type -> kvorum.v1.RemoveVoterResponse
+	9,  // 53: kvorum.v1.QuorumService.UpdateVoter:output_type -> kvorum.v1.UpdateVoterResponse
+	11, // 54: kvorum.v1.QuorumService.TransferLeadership:output_type -> kvorum.v1.TransferLeadershipResponse
+	49, // [49:55] is the sub-list for method output_type
+	43, // [43:49] is the sub-list for method input_type
+	43, // [43:43] is the sub-list for extension type_name
+	43, // [43:43] is the sub-list for extension extendee
+	0,  // [0:43] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_quorum_proto_init() }
@@ -2961,8 +3124,8 @@ func file_kvorum_v1_quorum_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_quorum_proto_rawDesc), len(file_kvorum_v1_quorum_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   31,
+			NumEnums:      2,
+			NumMessages:   32,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -195,6 +195,26 @@ groups:
           description: >-
             At the limit, writes that grow this tenant fail. Run `kvorumctl tenant list`, and delete keys or raise the limit.
 
+      - alert: KvorumTenantLeasesFilling
+        expr: kvorum_health_problems{kind="tenant_leases_filling"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumtenantleasesfilling
+          summary: "{{ $labels.job }}: a tenant has used 80% of its leases"
+          description: >-
+            At the limit, its grants fail. `kvorumctl status` names the tenant.
+
+      - alert: KvorumTenantImportUnfinished
+        expr: kvorum_health_problems{kind="tenant_importing"} > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumtenantimportunfinished
+          summary: "{{ $labels.job }}: a tenant does not serve, because its import has not finished"
+          description: >-
+            `kvorumctl status` names the tenant. If the import was interrupted, repeat it.
+
       - alert: KvorumMemoryFilling
         expr: max by (job, namespace) (kvorum_memory_keys_bytes / kvorum_memory_capacity_bytes) >= 0.75
         for: 5m

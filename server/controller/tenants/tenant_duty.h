@@ -10,6 +10,7 @@
 #include "server/commands/tenants/tenant_writes.h"
 #include "server/controller/deferred_replies.h"
 #include "server/controller/tenants/tenant_leases.h"
+#include "server/controller/tenants/tenant_problems.h"
 #include "server/controller/tenants/tenant_room.h"
 #include "server/controller/tenants/tenant_upkeep.h"
 #include "server/leader/leader_duty.h"
@@ -38,9 +39,10 @@ class TenantDuty final : public LeaderDuty {
   void HandleLeases(Now now, const v1::ReadBarrierRequest& request,
                     v1::ReadBarrierResponse response, Done<v1::ReadBarrierResponse> done);
 
-  // Adds the use of memory and disk to `status`.
+  // Adds the use of memory and disk, and the problems of tenants, to `status`.
   void Describe(const MetadataImage& image, v1::DataPlaneStatus& status) const {
     DescribeRoom(image, plan_.log().room(), status);
+    DescribeTenantProblems(image.tenants(), generation_, status);
   }
 
   void Start(TimePoint now) override;

@@ -8,6 +8,12 @@
 
 namespace kvorum::tenants {
 
+bool Tenant::is_full() const {
+  constexpr int64_t kLargestRequestBytes = int64_t{3} << 19;
+  const int64_t limit = settings->max_bytes();
+  return limit - keyspace.bytes() < std::min(limit / 20, kLargestRequestBytes);
+}
+
 const v1::TenantBinding* Tenant::FindBinding(std::string_view principal) const {
   return tenants::FindBinding(*settings, principal);
 }

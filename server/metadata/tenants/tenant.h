@@ -39,6 +39,8 @@ struct Tenant {
   bool Serves(uint64_t generation) const {
     return settings->state() == v1::TENANT_STATE_SERVING && settings->generation() == generation;
   }
+  // Returns true if less than 5% of the keys' limit is left, and less than the largest request.
+  bool is_full() const;
   // Returns null if the principal is not bound to this tenant.
   const v1::TenantBinding* FindBinding(std::string_view principal) const;
   // Returns null if the lease does not exist, or if the open revision ends it.

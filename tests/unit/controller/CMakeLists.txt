@@ -1,1 +1,1 @@
-kvorum_test(controller_test LABEL unit DEPS kvorum_controller kvorum_client_headers)
+kvorum_test(controller_test LABEL unit DEPS kvorum_controller kvorum_health kvorum_client_headers)

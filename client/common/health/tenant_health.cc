@@ -1,0 +1,74 @@
+#include "client/common/health/tenant_health.h"
+
+#include <fmt/format.h>
+
+#include <string>
+
+#include "client/common/health/findings.h"
+
+namespace kvorum::health {
+namespace {
+
+using TenantProblem = v1::DataPlaneStatus::TenantProblem;
+
+std::string TenantLimitFix(const std::string& name) {
+  return fmt::format("Delete keys, or run `kvorumctl tenant alter {0} --max-bytes SIZE`.", name);
+}
+
+void AddTenantProblem(const TenantProblem& problem, v1::HealthReport& report) {
+  const std::string& name = problem.name();
+  switch (problem.cause()) {
+    case TenantProblem::CAUSE_IMPORT:
+      AddProblem(
+          Kind::kTenantImporting, Severity::kCritical,
+          fmt::format("Tenant {} does not serve, because an import is running or was "
+                      "interrupted. Its clients get \"no leader\".",
+                      name),
+          fmt::format("Wait for the import, or repeat `kvorumctl tenant import {} FILE`.", name),
+          report);
+      break;
+    case TenantProblem::CAUSE_FULL:
+      AddProblem(Kind::kTenantFull, Severity::kCritical,
+                 fmt::format("Tenant {} has used {}% of its limit, so writes that add data can "
+                             "fail with \"database space exceeded\".",
+                             name, problem.percent()),
+                 TenantLimitFix(name), report);
+      break;
+    case TenantProblem::CAUSE_KEYS:
+      AddProblem(Kind::kTenantFilling, Severity::kWarning,
+                 fmt::format("Tenant {} has used {}% of its limit. At the limit, writes that add "
+                             "data fail.",
+                             name, problem.percent()),
+                 TenantLimitFix(name), report);
+      break;
+    case TenantProblem::CAUSE_LEASES:
+      AddProblem(Kind::kTenantLeasesFilling,
+                 problem.percent() < 100 ? Severity::kWarning : Severity::kCritical,
+                 fmt::format("Tenant {} has used {}% of its leases. At the limit, grants fail.",
+                             name, problem.percent()),
+                 fmt::format("Revoke leases, or run `kvorumctl tenant alter {} --max-leases "
+                             "COUNT`.",
+                             name),
+                 report);
+      break;
+    case TenantProblem::CAUSE_SHARED_PORT:
+      AddProblem(Kind::kTenantSharesPort, Severity::kWarning,
+                 fmt::format("The anonymous tenant {} shares its port, so a client whose login is "
+                             "missing uses it.",
+                             name),
+                 fmt::format("Run `kvorumctl tenant alter {} --port NUMBER`.", name), report);
+      break;
+    default:  // from a newer release
+      break;
+  }
+}
+
+}  // namespace
+
+void AddTenantProblems(const v1::DataPlaneStatus& status, v1::HealthReport& report) {
+  for (const TenantProblem& problem : status.tenant_problems()) {
+    AddTenantProblem(problem, report);
+  }
+}
+
+}  // namespace kvorum::health

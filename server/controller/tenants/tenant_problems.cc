@@ -1,0 +1,70 @@
+#include "server/controller/tenants/tenant_problems.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/metadata/tenants/tenant.h"
+
+namespace kvorum::controller {
+namespace {
+
+using TenantProblem = v1::DataPlaneStatus::TenantProblem;
+
+// The alerts use the same threshold.
+constexpr int64_t kFillingTenantPercent = 80;
+constexpr size_t kMaxTenantsPerCause = 10;
+
+int64_t PercentOfLimit(int64_t used, int64_t limit) {
+  return 100 * used / std::max<int64_t>(limit, 1);
+}
+
+}  // namespace
+
+void DescribeTenantProblems(const TenantsImage& image, uint64_t generation,
+                            v1::DataPlaneStatus& status) {
+  std::map<TenantProblem::Cause, std::vector<TenantProblem>> by_cause;
+  status.set_tenant_count(static_cast<int32_t>(image.by_name.size()));
+  for (const auto& entry : image.by_name) {
+    const tenants::Tenant& tenant = *image.Find(entry.value);
+    const v1::TenantRecord& settings = *tenant.settings;
+    const auto add = [&](TenantProblem::Cause cause, int64_t percent) {
+      TenantProblem& problem = by_cause[cause].emplace_back();
+      problem.set_name(settings.name());
+      problem.set_cause(cause);
+      problem.set_percent(percent);
+    };
+    if (settings.state() != v1::TENANT_STATE_SERVING) {
+      add(TenantProblem::CAUSE_IMPORT, 0);
+      continue;
+    }
+    status.set_serving_tenant_count(status.serving_tenant_count() +
+                                    (tenant.Serves(generation) ? 1 : 0));
+    if (const int64_t keys = PercentOfLimit(tenant.keyspace.bytes(), settings.max_bytes());
+        keys >= kFillingTenantPercent) {
+      add(tenant.is_full() ? TenantProblem::CAUSE_FULL : TenantProblem::CAUSE_KEYS, keys);
+    }
+    if (const int64_t leases = PercentOfLimit(static_cast<int64_t>(tenant.keyspace.leases().size()),
+                                              settings.max_leases());
+        leases >= kFillingTenantPercent) {
+      add(TenantProblem::CAUSE_LEASES, leases);
+    }
+    if (tenant.FindBinding(tenants::kAnonymous) != nullptr &&
+        image.PortOf(settings) == tenants::kSharedPort) {
+      add(TenantProblem::CAUSE_SHARED_PORT, 0);
+    }
+  }
+  for (auto& [cause, problems] : by_cause) {
+    std::ranges::stable_sort(problems, std::greater(), &TenantProblem::percent);
+    problems.resize(std::min(problems.size(), kMaxTenantsPerCause));
+    for (TenantProblem& problem : problems) {
+      *status.add_tenant_problems() = std::move(problem);
+    }
+  }
+}
+
+}  // namespace kvorum::controller
