@@ -1,6 +1,7 @@
 package etcd_test
 
 import (
+	"encoding/json"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -20,6 +21,17 @@ func requireCtl(t *testing.T, c *cluster.Cluster, code int, pattern string, args
 	if got := command.ProcessState.ExitCode(); got != code || !regexp.MustCompile(pattern).Match(output) {
 		t.Fatalf("kvorumctl %v: got code %d, want %d and %q:\n%s", args, got, code, pattern, output)
 	}
+}
+
+type tenantUse struct {
+	Bytes        int64 `json:"bytes,string"`
+	HistoryBytes int64 `json:"history_bytes,string"`
+}
+
+func describeTenant(t *testing.T, c *cluster.Cluster) (use tenantUse) {
+	t.Helper()
+	requireEqual(t, "the error of the JSON", json.Unmarshal([]byte(c.Ctl("tenant", "describe", cluster.Tenant, "-o=json")), &use), nil)
+	return use
 }
 
 func TestKvorumctlManagesTenants(t *testing.T) {

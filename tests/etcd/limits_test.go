@@ -78,21 +78,25 @@ func TestQuotaNeedsNoUpkeep(t *testing.T) {
 	}
 	requireEqual(t, "keys that fit", stored, quota/size)
 	ok(neighbour.Put(ctx, "key", value))(t)
-	requireEqual(t, "alarms", len(ok(client.AlarmList(ctx))(t).Alarms), 0)
+	requireEqual(t, "the neighbour's alarms", len(ok(neighbour.AlarmList(ctx))(t).Alarms), 0)
+	requireMatch(t, fmt.Sprint(ok(client.AlarmList(ctx))(t).Alarms), "NOSPACE")
+	status := ok(client.Status(ctx, c.Members[0].URL()))(t)
+	requireMatch(t, fmt.Sprint(100*status.DbSize/status.DbSizeQuota, status.Errors), `^97 \[memberID:\d+ alarm:NOSPACE]$`)
 
 	// The last of these wait for a trim, because the history would exceed the tenant's estimate.
 	for i := range 3 * quota / size {
 		ok(client.Put(ctx, fmt.Sprint(i%stored), value))(t)
 	}
 	cluster.Eventually(t, "the history is trimmed", func() error {
-		if status := ok(client.Status(ctx, c.Members[0].URL()))(t); status.DbSize > status.DbSizeQuota {
-			return fmt.Errorf("%d of %d bytes are used", status.DbSize, status.DbSizeQuota)
+		if use := describeTenant(t, c); use.HistoryBytes+use.Bytes > 2*quota {
+			return fmt.Errorf("%+v", use)
 		}
 		return nil
 	})
 	requireError(t, failure(client.Get(ctx, "0", clientv3.WithRev(2))), rpctypes.ErrCompacted)
 	requireError(t, failure(client.Put(ctx, "new", value)), rpctypes.ErrNoSpace)
 	ok(client.Delete(ctx, "0"))(t)
+	requireEqual(t, "alarms after a deletion", len(ok(client.AlarmList(ctx))(t).Alarms), 0)
 	ok(client.Put(ctx, "new", value))(t)
 }
 

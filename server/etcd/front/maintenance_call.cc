@@ -118,6 +118,8 @@ class MaintenanceCall final : public FrontCall {
     ReplyWithHeader(std::move(response));
   }
 
+  bool IsTenantFull() const { return grant().tenant != kNoTenant && tenant().is_full(); }
+
   void ReportStatus() {
     const Member& member = context().member;
     const Offset applied = member.view.provenance.end_offset;
@@ -127,9 +129,13 @@ class MaintenanceCall final : public FrontCall {
     // etcd's database is never empty, and clients' tests rely on that.
     response.set_dbsize(1);
     if (grant().tenant != kNoTenant) {
-      const v1::TenantRecord& settings = *tenant().settings;
-      response.set_dbsize(std::max<int64_t>(keyspace().bytes() + keyspace().history_bytes(), 1));
-      response.set_dbsizequota(settings.max_bytes() + settings.max_history_bytes());
+      // The history never refuses a write, so monitors of the quota must not see it.
+      response.set_dbsize(std::max<int64_t>(keyspace().bytes(), 1));
+      response.set_dbsizequota(tenant().settings->max_bytes());
+    }
+    if (IsTenantFull()) {
+      response.add_errors(
+          fmt::format("memberID:{} alarm:NOSPACE", MemberIdOf(member.config.node_id)));
     }
     response.set_dbsizeinuse(response.dbsize());
     response.set_raftindex(std::max(applied, member.leader.high_watermark).value());
@@ -153,10 +159,21 @@ class MaintenanceCall final : public FrontCall {
     }
     if (request.action() == etcdserverpb::AlarmRequest::ACTIVATE) {
       return absl::UnimplementedError(
-          "kvorum: tenants have no alarms; to stop writes, run `kvorumctl tenant bind "
+          "kvorum: an alarm cannot be raised; to stop writes, run `kvorumctl tenant bind "
           "--read-only`");
     }
-    WhenCurrent([this] { ReplyWithHeader(etcdserverpb::AlarmResponse()); });
+    // The alarm follows the tenant's size, so disarming it changes nothing.
+    const bool lists = request.action() == etcdserverpb::AlarmRequest::GET &&
+                       request.alarm() != etcdserverpb::CORRUPT;
+    WhenCurrent([this, lists] {
+      etcdserverpb::AlarmResponse response;
+      if (lists && IsTenantFull()) {
+        etcdserverpb::AlarmMember& alarm = *response.add_alarms();
+        alarm.set_memberid(MemberIdOf(context().member.config.node_id));
+        alarm.set_alarm(etcdserverpb::NOSPACE);
+      }
+      ReplyWithHeader(std::move(response));
+    });
     return absl::OkStatus();
   }
 
