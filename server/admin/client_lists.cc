@@ -73,13 +73,13 @@ Inventory::Result ListLocksPage(const MetadataImage& image, std::string_view que
   if (!from.empty() && slash == std::string_view::npos) {
     return absl::InvalidArgumentError("The parameter from must be the `next` of a previous page.");
   }
-  const auto& entries = image.entries().entries;
+  const auto& locks = image.entries().locks;
   ListPage page(limits);
-  for (auto it = entries.lower_bound(EntryKey{from.substr(0, slash), from.substr(slash + 1)});
-       it != entries.end(); ++it) {
+  for (auto it = locks.lower_bound(EntryKey{from.substr(0, slash), from.substr(slash + 1)});
+       it != locks.end(); ++it) {
     const StoredEntry& entry = *it->value;
     if (!page.Offer(
-            entry.lock_number() != 0, [&] { return LockJson(image, entry); },
+            true, [&] { return LockJson(image, entry); },
             [&] { return EntryResourceName(entry.namespace_(), entry.key()); })) {
       break;
     }

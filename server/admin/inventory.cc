@@ -87,6 +87,11 @@ std::vector<int32_t> IdsOf(const BrokerList& brokers) {
   return ids;
 }
 
+// An exclusive topic has no replicas, so its partitions can only be offline.
+int32_t CountShown(const Topic& topic, PartitionTrait trait) {
+  return topic.is_exclusive && trait != PartitionTrait::kLeaderless ? 0 : topic.count(trait);
+}
+
 JsonObject TopicJson(const Topic& topic) {
   return JsonObject()
       .String("name", *topic.name)
@@ -96,8 +101,8 @@ JsonObject TopicJson(const Topic& topic) {
       .Number("replicationFactor", topic.replication_factor())
       .Number("minInsyncReplicas", topic.min_insync_replicas)
       .Number("leaderlessPartitionCount", topic.count(PartitionTrait::kLeaderless))
-      .Number("underMinIsrPartitionCount", topic.count(PartitionTrait::kUnderMinIsr))
-      .Number("underReplicatedPartitionCount", topic.count(PartitionTrait::kUnderReplicated))
+      .Number("underMinIsrPartitionCount", CountShown(topic, PartitionTrait::kUnderMinIsr))
+      .Number("underReplicatedPartitionCount", CountShown(topic, PartitionTrait::kUnderReplicated))
       .Number("reassigningPartitionCount", topic.count(PartitionTrait::kReassigning));
 }
 
@@ -122,7 +127,7 @@ bool OfferPartitions(const Topic& topic, int32_t first, TraitFilter filter,
                      const std::string& cursor_prefix, ListPage& page,
                      const std::function<JsonObject(const Topic&, const PartitionList::Entry&)>&
                          to_json = PartitionJson) {
-  if (first >= topic.partition_count() || (filter.has_value() && topic.count(*filter) == 0)) {
+  if (first >= topic.partition_count() || (filter.has_value() && CountShown(topic, *filter) == 0)) {
     return true;
   }
   for (auto it = topic.partitions.From(first); it != topic.partitions.end(); ++it) {
@@ -176,7 +181,7 @@ Inventory::Result Inventory::ListTopics(std::string_view query) const {
       continue;  // it is not offered to the page, whose cursor would reveal its name
     }
     const bool matches = search.Matches(it->key) &&
-                         (!filter.has_value() || topics_.With(*filter).Contains(id)) &&
+                         (!filter.has_value() || CountShown(*topics_.Find(id), *filter) > 0) &&
                          (broker < 0 || topics_.hosted.Contains(HostedTopic{BrokerId(broker), id}));
     if (!page.Offer(
             matches, [&] { return TopicJson(*topics_.Find(id)); },

@@ -178,6 +178,9 @@ void AddPartition(const Topic& topic, int32_t index, const Partition& partition,
   line.set_topic(*topic.name);
   line.set_partition_index(index);
   line.set_leader(partition.leader.value());
+  if (topic.is_exclusive) {
+    return;  // it has no replicas
+  }
   for (const BrokerId id : Without(partition.replicas, partition.isr)) {
     line.add_missing(id.value());
   }
@@ -186,14 +189,16 @@ void AddPartition(const Topic& topic, int32_t index, const Partition& partition,
 void AddPartitions(const TopicsImage& topics, Overview& out) {
   out.set_partition_count(static_cast<int64_t>(topics.partition_count));
   out.set_leaderless_partition_count(topics.count(PartitionTrait::kLeaderless));
-  out.set_under_replicated_partition_count(topics.count(PartitionTrait::kUnderReplicated));
-  out.set_under_min_isr_partition_count(topics.count(PartitionTrait::kUnderMinIsr));
+  out.set_under_replicated_partition_count(
+      CountReplicated(topics, PartitionTrait::kUnderReplicated));
+  out.set_under_min_isr_partition_count(CountReplicated(topics, PartitionTrait::kUnderMinIsr));
   int32_t looked_at = 0;
   for (const PartitionTrait trait :
        {PartitionTrait::kLeaderless, PartitionTrait::kUnderReplicated}) {
     for (const auto& entry : topics.With(trait)) {
       const Topic& topic = *topics.Find(entry.key);
-      int32_t left = topic.count(trait);
+      int32_t left =
+          topic.is_exclusive && trait != PartitionTrait::kLeaderless ? 0 : topic.count(trait);
       for (auto it = topic.partitions.begin(); left > 0; ++it) {
         if (out.partitions_size() == kMaxPartitions || ++looked_at > kMaxLookedAt) {
           return;

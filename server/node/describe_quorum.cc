@@ -101,15 +101,6 @@ void AddCopyProgress(const raft::RaftDescription& raft, v1::DescribeQuorumRespon
   }
 }
 
-// Counts the partitions with `trait`, except those of exclusive topics, which have no replicas.
-int64_t CountReplicated(const TopicsImage& topics, PartitionTrait trait) {
-  int64_t count = topics.count(trait);
-  for (const auto& [id, nothing] : topics.exclusive) {
-    count -= topics.Find(id)->count(trait);
-  }
-  return count;
-}
-
 std::map<BrokerId, std::string> RefusedBrokers(const MetadataImage& image,
                                                const BrokerLiveness& liveness) {
   std::map<BrokerId, std::string> reasons = liveness.Refusals();

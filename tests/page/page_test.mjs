@@ -16,6 +16,7 @@ import {BrokerFleet} from './broker_fleet.mjs';
 import {Cluster} from './cluster.mjs';
 import {loadPrerequisites} from './prerequisites.mjs';
 import {testTenants} from './tenants.mjs';
+import {checkUnassignedTopic} from './unassigned.mjs';
 
 const MARKUP = '<img src="http://192.0.2.1/x" onerror="alert(1)"><script>alert(2)</script>';
 const FLAGS = ['--disable-quic', '--no-first-run', '--disable-background-networking', '--disable-component-update',
@@ -282,7 +283,8 @@ test('the banner and the problems show the health report when the leader and a b
   await sees('#banner.warn h1', /^Quorum degraded/);
   await sees('#counts', /^0\s+Fault tolerance/);
   await sees('#view > #problems:first-child', new RegExp(`\\b${leader.id}\\b`));
-  assert.doesNotMatch(await page.innerText(rowOf(leader.id)), /free/);
+  await sees(rowOf(leader.id), /voter down/);
+  assert.doesNotMatch(await page.innerText(rowOf(leader.id)), /free|healthy/);
   await cluster.kill('broker-2');
   await sees('#unhealthy-brokers tbody', /^2\s+fenced/, 25_000);
   await sees('#counts', /1\s+Unavailable brokers[^]*3\s+Under-replicated/);
@@ -432,6 +434,7 @@ test('an exclusive topic shows its owners, loads, standbys and moves', async () 
     page = await open(own.nodes[0]);
     await go('topic?name=shards');
     await sees('#partitions tbody', /^0\s+\S+\s+unassigned/);
+    await checkUnassignedTopic({sees, go});
     own.spawn('node', 'shard_node', 'localhost:1', own.endpoints);
     await sees('#partitions tbody', /^0\s+\S+\s+open\s+\d{16}\s+\S/);
     own.spawn('loaded', path.join(here, 'loaded_node.py'), '<b>busy</b>', own.endpoints);

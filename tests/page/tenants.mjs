@@ -43,7 +43,7 @@ export async function testTenants(programs, {show, sees, follow, go, request, in
     }
     await go('overview');
     await sees('#tenants', /shop[^]*85%[^]*team-8[^]*All 11 tenants/);
-    await sees('#changes', /tenant team-9 \(create/);
+    await sees('#changes', /keys of tenants are not listed[^]*tenant team-9 \(create/);
     await inspectBothWidths('tenants');
     await follow('#tenants', 'All 11 tenants');
     await sees('#tenants', /team-9/);

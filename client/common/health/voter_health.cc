@@ -299,6 +299,9 @@ void AssessVoters(const v1::DescribeQuorumResponse& leader, const Contacts& cont
     } else {
       AddConnectedVoter(leader, voter, condition, severity, report);
     }
+    if (condition == VoterCondition::kDown) {
+      report.add_down_voters(voter.node_id());
+    }
     AddVoterWarnings(voter, condition, contact, report);
   }
   if (const std::vector<int32_t> ids = FindDifferingLists(leader); !ids.empty()) {

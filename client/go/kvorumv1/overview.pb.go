@@ -129,6 +129,7 @@ type HealthReport struct {
 	DataPlane      *HealthReport_Area      `protobuf:"bytes,2,opt,name=data_plane,proto3" json:"data_plane,omitempty"`
 	Problems       []*HealthReport_Problem `protobuf:"bytes,3,rep,name=problems,proto3" json:"problems,omitempty"` // critical ones first
 	LaggingBrokers []int32                 `protobuf:"varint,4,rep,packed,name=lagging_brokers,proto3" json:"lagging_brokers,omitempty"`
+	DownVoters     []int32                 `protobuf:"varint,5,rep,packed,name=down_voters,proto3" json:"down_voters,omitempty"` // in the leader's view
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -187,6 +188,13 @@ func (x *HealthReport) GetProblems() []*HealthReport_Problem {
 func (x *HealthReport) GetLaggingBrokers() []int32 {
 	if x != nil {
 		return x.LaggingBrokers
+	}
+	return nil
+}
+
+func (x *HealthReport) GetDownVoters() []int32 {
+	if x != nil {
+		return x.DownVoters
 	}
 	return nil
 }
@@ -848,14 +856,15 @@ const file_kvorum_v1_overview_proto_rawDesc = "" +
 	"\n" +
 	"\x18kvorum/v1/overview.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x17kvorum/v1/balance.proto\x1a\x1bkvorum/v1/maintenance.proto\x1a\x16kvorum/v1/quorum.proto\x1a\x15kvorum/v1/retry.proto\"-\n" +
 	"\x12GetOverviewRequest\x12\x17\n" +
-	"\anode_id\x18\x01 \x01(\x05R\x06nodeId\"\xd9\x03\n" +
+	"\anode_id\x18\x01 \x01(\x05R\x06nodeId\"\xfb\x03\n" +
 	"\fHealthReport\x124\n" +
 	"\x06quorum\x18\x01 \x01(\v2\x1c.kvorum.v1.HealthReport.AreaR\x06quorum\x12<\n" +
 	"\n" +
 	"data_plane\x18\x02 \x01(\v2\x1c.kvorum.v1.HealthReport.AreaR\n" +
 	"data_plane\x12;\n" +
 	"\bproblems\x18\x03 \x03(\v2\x1f.kvorum.v1.HealthReport.ProblemR\bproblems\x12(\n" +
-	"\x0flagging_brokers\x18\x04 \x03(\x05R\x0flagging_brokers\x1ay\n" +
+	"\x0flagging_brokers\x18\x04 \x03(\x05R\x0flagging_brokers\x12 \n" +
+	"\vdown_voters\x18\x05 \x03(\x05R\vdown_voters\x1ay\n" +
 	"\x04Area\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x12\x18\n" +
 	"\asummary\x18\x02 \x01(\tR\asummary\x12-\n" +

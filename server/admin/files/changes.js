@@ -63,8 +63,9 @@ function commitText(commit) {
 export function changesSection(overview) {
   const commits = overview.commits || [];
   const title = 'Changes in the last 15 minutes';
+  const omission = overview.quorum.dataPlane?.tenantCount > 0 && ' Writes to the keys of tenants are not listed.';
   if (commits.length === 0) {
-    return section('changes', title, summary('There were no changes.'));
+    return section('changes', title, summary('There were no changes.', omission));
   }
   const columns = [
     ['Time', 'time', (commit) => new Date(number(commit.appendTimeMs)).toLocaleTimeString('en-GB')],
@@ -78,6 +79,6 @@ export function changesSection(overview) {
   const age = number(overview.timeMs) - number(commits[0].appendTimeMs);
   return section('changes', title,
       summary(overview.hasMoreCommits && 'More than ', `${count(commits.length, 'commit')}. The latest was ${ago(age)}.`,
-              !hasCallers && ' Callers are recorded only with TLS.'),
+              !hasCallers && ' Callers are recorded only with TLS.', omission),
       table(columns, commits));
 }

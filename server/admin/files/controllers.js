@@ -1,5 +1,5 @@
 // Renders the table of controllers.
-import {note, section, styled, table} from './dom.js';
+import {badge, note, section, styled, table} from './dom.js';
 import {NONE, ago, bytes, digits, number} from './format.js';
 import {isLeaderView} from './status.js';
 
@@ -42,13 +42,14 @@ export function controllersSection(overview) {
   const report = (replica) => (overview.controllers || []).find(({nodeId}) => nodeId === replica.nodeId) || {};
   const lag = (replica) => (!hasLeader || isLeader(replica) || number(replica.logEndOffset) < 0
       ? NONE : digits(Math.max(0, number(quorum.logEndOffset) - number(replica.logEndOffset))));
+  const isDown = (replica) => (overview.health?.down_voters || []).includes(number(replica.nodeId));
   const withRole = (replicas, role) => (replicas || []).map((replica) => ({...replica, role}));
   return section('controllers', 'Controllers', table([
     ['Node', '', (replica) => number(replica.nodeId)],
-    ['Role', '', (replica) => (isLeader(replica) ? 'leader' : replica.role)],
+    ['Role', '', (replica) => (isLeader(replica) ? 'leader' : [replica.role, isDown(replica) && [' ', badge('bad', 'down')]])],
     ['Lag', 'number', lag],
     ['Last contact', 'number', (replica) => (isLeader(replica) ? NONE : lastContact(replica, overview))],
-    ['Disk', '', (replica) => disk(replica, report(replica))],
+    ['Disk', '', (replica) => (isDown(replica) ? NONE : disk(replica, report(replica)))],
     ['Version', 'wide', (replica) => report(replica).release || NONE],
     ['Client endpoint', 'name wide', (replica) => replica.clientEndpoint || NONE],
   ], [...withRole(quorum.voters, 'voter'), ...withRole(quorum.observers, 'observer')]));

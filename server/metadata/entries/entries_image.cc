@@ -52,6 +52,9 @@ void Add(const EntriesImage::Record& record, EntriesImage& image) {
   if (!record->session_id().empty()) {
     image.by_session.Insert({record->session_id(), {record->namespace_(), record->key()}}, record);
   }
+  if (record->lock_number() != 0) {
+    image.locks.Insert({record->namespace_(), record->key()}, record);
+  }
 }
 
 void Forget(const StoredEntry& record, EntriesImage& image) {
@@ -68,6 +71,9 @@ void Forget(const StoredEntry& record, EntriesImage& image) {
   if (!record.session_id().empty()) {
     image.by_session.Erase(
         SessionEntryKey{record.session_id(), {record.namespace_(), record.key()}});
+  }
+  if (record.lock_number() != 0) {
+    image.locks.Erase(EntryKey{record.namespace_(), record.key()});
   }
 }
 

@@ -63,6 +63,7 @@ struct EntriesImage {
   PersistentMap<EntryKey, Record> entries;
   PersistentMap<OwnedEntryKey, Record> owned;
   PersistentMap<SessionEntryKey, Record> by_session;
+  PersistentMap<EntryKey, Record> locks;
   PersistentMap<std::string, EntryUsage> usage;  // of namespaces that have entries
   PersistentMap<std::string, EntryUsage> lock_usage;  // the part of `usage` that is locks
   // By session id. Its bytes are those of the namespaces and keys, without the values.

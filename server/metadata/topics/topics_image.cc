@@ -77,6 +77,14 @@ bool HasTrait(const Topic& topic, const Partition& partition, PartitionTrait tra
   KVORUM_CHECK(false, "no trait {}", static_cast<int>(trait));
 }
 
+int64_t CountReplicated(const TopicsImage& topics, PartitionTrait trait) {
+  int64_t count = topics.count(trait);
+  for (const auto& [id, nothing] : topics.exclusive) {
+    count -= topics.Find(id)->count(trait);
+  }
+  return count;
+}
+
 const Topic* TopicsImage::Find(std::string_view name) const {
   const TopicIdByName* found = by_name.Find(name);
   return found == nullptr ? nullptr : by_id.Find(found->id);

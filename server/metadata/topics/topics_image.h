@@ -216,4 +216,7 @@ class TopicsCursor {
   int32_t next_partition_ = 0;
 };
 
+// Counts the partitions with `trait`, except those of exclusive topics, which have no replicas.
+int64_t CountReplicated(const TopicsImage& topics, PartitionTrait trait);
+
 }  // namespace kvorum
