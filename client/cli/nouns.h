@@ -49,6 +49,7 @@ constexpr Noun kNouns[] = {
     {KVORUM_VERBS(AddSessionCommands)},
     {KVORUM_VERBS(AddLockCommands)},
     {KVORUM_VERBS(AddTenantCommands), v1::THING_KIND_TENANT},
+    {KVORUM_VERBS(AddTenantUsageCommand)},
     {KVORUM_VERBS(AddTenantImportCommand)},
     {KVORUM_VERBS(AddConfigCommands), v1::THING_KIND_CONFIG},
     {KVORUM_VERBS(AddQuotaCommands), v1::THING_KIND_QUOTA},

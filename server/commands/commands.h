@@ -24,6 +24,7 @@
 #include "server/commands/producer_ids/producer_ids_commands.h"
 #include "server/commands/quotas/quotas_commands.h"
 #include "server/commands/sessions/sessions_commands.h"
+#include "server/commands/tenants/tenant_reads.h"
 #include "server/commands/tenants/tenants_commands.h"
 #include "server/commands/topics/topics_commands.h"
 #include "server/commands/transactions/transactions_commands.h"
@@ -70,7 +71,8 @@ using QueryRequest =
                  v1::ListEntryNamespacesRequest, v1::GetBrokerRequest,
                  v1::DescribePartitionsRequest, v1::ListPartitionReassignmentsRequest,
                  v1::ListSessionsRequest, v1::ListPoliciesRequest, v1::CheckPoliciesRequest,
-                 v1::DescribeKafkaRequest, v1::GetEntriesRequest, v1::ListTenantsRequest>;
+                 v1::DescribeKafkaRequest, v1::GetEntriesRequest, v1::ListTenantsRequest,
+                 v1::ReadTenantRequest>;
 
 // Their answers, in the same order. These are declared for their types only.
 template <typename... Requests>

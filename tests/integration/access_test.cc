@@ -88,6 +88,7 @@ const std::map<std::string, Row> kAccessTable = {
     {"TenantService/DeleteTenant", {"", kAdmin}},
     {"TenantService/ImportTenant", {"", kAdmin}},
     {"TenantService/ListTenants", {"", kBrokers}},
+    {"TenantService/ReadTenant", {"", kAdmin}},
     {"MaintenanceService/DigestMetadata", {"broker_id: 1", kBrokerOne}},
     {"MaintenanceService/DownloadBackup", {"", kAdmin}},
     {"MaintenanceService/FindPosition", {"", kEverybody}},

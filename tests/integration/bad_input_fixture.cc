@@ -188,6 +188,7 @@ const std::vector<std::string>& QueryMethods() {
                                     "kvorum.v1.FeatureService/DescribeFeatures",
                                     "kvorum.v1.PolicyService/ListPolicies",
                                     "kvorum.v1.TenantService/ListTenants",
+                                    "kvorum.v1.TenantService/ReadTenant",
                                     "kvorum.v1.PolicyService/CheckPolicies",
                                     "kvorum.v1.KafkaService/DescribeKafka",
                                     "kvorum.v1.SessionService/ListSessions",

@@ -16,6 +16,7 @@ BIN = Path(sys.argv[1]).resolve()
 TOOLS = BIN / "etcd-tools"
 PATH = f"{BIN}:{TOOLS}:{os.environ['PATH']}"
 GUIDE = (TOP / "docs/etcd/guide.md").read_text(encoding="utf-8")
+INSPECTION = (TOP / "docs/etcd/inspect.md").read_text(encoding="utf-8")
 RUNBOOKS = (TOP / "docs/etcd/migration.md").read_text(encoding="utf-8")
 
 
@@ -48,6 +49,9 @@ def follow_guide() -> None:
         blocks = [block for block in blocks_of(guide) if "https:" not in block[0]]
         assert len(blocks) > 3
         for block in blocks:
+            terminal.paste(*block)
+        terminal.paste(f"export ETCDCTL_ENDPOINTS={address}")
+        for block in blocks_of(INSPECTION):
             terminal.paste(*block)
 
 

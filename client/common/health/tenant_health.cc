@@ -12,7 +12,10 @@ namespace {
 using TenantProblem = v1::DataPlaneStatus::TenantProblem;
 
 std::string TenantLimitFix(const std::string& name) {
-  return fmt::format("Delete keys, or run `kvorumctl tenant alter {0} --max-bytes SIZE`.", name);
+  return fmt::format(
+      "Find keys to delete with `kvorumctl tenant usage {0}`, or run `kvorumctl tenant alter {0} "
+      "--max-bytes SIZE`.",
+      name);
 }
 
 void AddTenantProblem(const TenantProblem& problem, v1::HealthReport& report) {

@@ -20,6 +20,58 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type ReadTenantRequest_Content int32
+
+const (
+	ReadTenantRequest_CONTENT_UNSPECIFIED ReadTenantRequest_Content = 0
+	ReadTenantRequest_CONTENT_KEYS        ReadTenantRequest_Content = 1 // with their values
+	ReadTenantRequest_CONTENT_SIZES       ReadTenantRequest_Content = 2 // of the keys
+	ReadTenantRequest_CONTENT_LEASES      ReadTenantRequest_Content = 3 // those that exist now, whatever the revision and the prefix
+)
+
+// Enum value maps for ReadTenantRequest_Content.
+var (
+	ReadTenantRequest_Content_name = map[int32]string{
+		0: "CONTENT_UNSPECIFIED",
+		1: "CONTENT_KEYS",
+		2: "CONTENT_SIZES",
+		3: "CONTENT_LEASES",
+	}
+	ReadTenantRequest_Content_value = map[string]int32{
+		"CONTENT_UNSPECIFIED": 0,
+		"CONTENT_KEYS":        1,
+		"CONTENT_SIZES":       2,
+		"CONTENT_LEASES":      3,
+	}
+)
+
+func (x ReadTenantRequest_Content) Enum() *ReadTenantRequest_Content {
+	p := new(ReadTenantRequest_Content)
+	*p = x
+	return p
+}
+
+func (x ReadTenantRequest_Content) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ReadTenantRequest_Content) Descriptor() protoreflect.EnumDescriptor {
+	return file_kvorum_v1_tenant_proto_enumTypes[0].Descriptor()
+}
+
+func (ReadTenantRequest_Content) Type() protoreflect.EnumType {
+	return &file_kvorum_v1_tenant_proto_enumTypes[0]
+}
+
+func (x ReadTenantRequest_Content) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ReadTenantRequest_Content.Descriptor instead.
+func (ReadTenantRequest_Content) EnumDescriptor() ([]byte, []int) {
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{14, 0}
+}
+
 // A limit of 0 is the default at a creation, and otherwise leaves the limit unchanged.
 type TenantLimits struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -1107,6 +1159,207 @@ func (x *ListTenantsResponse) GetTenants() []*TenantInfo {
 	return nil
 }
 
+type ReadTenantRequest struct {
+	state     protoimpl.MessageState    `protogen:"open.v1"`
+	ClusterId string                    `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	Name      string                    `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Options   *ReadOptions              `protobuf:"bytes,3,opt,name=options,proto3" json:"options,omitempty"`
+	Content   ReadTenantRequest_Content `protobuf:"varint,4,opt,name=content,proto3,enum=kvorum.v1.ReadTenantRequest_Content" json:"content,omitempty"`
+	Prefix    []byte                    `protobuf:"bytes,5,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	Revision  int64                     `protobuf:"varint,6,opt,name=revision,proto3" json:"revision,omitempty"` // 0 for the newest; it can be one that clients have compacted
+	// A later page has the first one's revision, and continues after the last key or lease.
+	AfterKey      []byte `protobuf:"bytes,7,opt,name=after_key,json=afterKey,proto3" json:"after_key,omitempty"`
+	AfterLease    *int64 `protobuf:"varint,8,opt,name=after_lease,json=afterLease,proto3,oneof" json:"after_lease,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadTenantRequest) Reset() {
+	*x = ReadTenantRequest{}
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadTenantRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadTenantRequest) ProtoMessage() {}
+
+func (x *ReadTenantRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadTenantRequest.ProtoReflect.Descriptor instead.
+func (*ReadTenantRequest) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *ReadTenantRequest) GetClusterId() string {
+	if x != nil {
+		return x.ClusterId
+	}
+	return ""
+}
+
+func (x *ReadTenantRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ReadTenantRequest) GetOptions() *ReadOptions {
+	if x != nil {
+		return x.Options
+	}
+	return nil
+}
+
+func (x *ReadTenantRequest) GetContent() ReadTenantRequest_Content {
+	if x != nil {
+		return x.Content
+	}
+	return ReadTenantRequest_CONTENT_UNSPECIFIED
+}
+
+func (x *ReadTenantRequest) GetPrefix() []byte {
+	if x != nil {
+		return x.Prefix
+	}
+	return nil
+}
+
+func (x *ReadTenantRequest) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *ReadTenantRequest) GetAfterKey() []byte {
+	if x != nil {
+		return x.AfterKey
+	}
+	return nil
+}
+
+func (x *ReadTenantRequest) GetAfterLease() int64 {
+	if x != nil && x.AfterLease != nil {
+		return *x.AfterLease
+	}
+	return 0
+}
+
+type ReadTenantResponse struct {
+	state         protoimpl.MessageState     `protogen:"open.v1"`
+	Header        *ResponseHeader            `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	TenantId      uint64                     `protobuf:"fixed64,2,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
+	Revision      int64                      `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
+	HasMore       bool                       `protobuf:"varint,4,opt,name=has_more,json=hasMore,proto3" json:"has_more,omitempty"` // it can be set in an empty page
+	LastKey       []byte                     `protobuf:"bytes,5,opt,name=last_key,json=lastKey,proto3" json:"last_key,omitempty"`  // that was examined, if there are more
+	Keys          []*TenantKey               `protobuf:"bytes,6,rep,name=keys,proto3" json:"keys,omitempty"`
+	Sizes         []*ReadTenantResponse_Size `protobuf:"bytes,7,rep,name=sizes,proto3" json:"sizes,omitempty"`
+	Leases        []*TenantLeaseRecord       `protobuf:"bytes,8,rep,name=leases,proto3" json:"leases,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadTenantResponse) Reset() {
+	*x = ReadTenantResponse{}
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadTenantResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadTenantResponse) ProtoMessage() {}
+
+func (x *ReadTenantResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadTenantResponse.ProtoReflect.Descriptor instead.
+func (*ReadTenantResponse) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *ReadTenantResponse) GetHeader() *ResponseHeader {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *ReadTenantResponse) GetTenantId() uint64 {
+	if x != nil {
+		return x.TenantId
+	}
+	return 0
+}
+
+func (x *ReadTenantResponse) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *ReadTenantResponse) GetHasMore() bool {
+	if x != nil {
+		return x.HasMore
+	}
+	return false
+}
+
+func (x *ReadTenantResponse) GetLastKey() []byte {
+	if x != nil {
+		return x.LastKey
+	}
+	return nil
+}
+
+func (x *ReadTenantResponse) GetKeys() []*TenantKey {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *ReadTenantResponse) GetSizes() []*ReadTenantResponse_Size {
+	if x != nil {
+		return x.Sizes
+	}
+	return nil
+}
+
+func (x *ReadTenantResponse) GetLeases() []*TenantLeaseRecord {
+	if x != nil {
+		return x.Leases
+	}
+	return nil
+}
+
 type TenantInfo_Binding struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Principal   string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
@@ -1124,7 +1377,7 @@ type TenantInfo_Binding struct {
 
 func (x *TenantInfo_Binding) Reset() {
 	*x = TenantInfo_Binding{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[14]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1136,7 +1389,7 @@ func (x *TenantInfo_Binding) String() string {
 func (*TenantInfo_Binding) ProtoMessage() {}
 
 func (x *TenantInfo_Binding) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[14]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1218,7 +1471,7 @@ type ImportTenantRequest_Begin struct {
 
 func (x *ImportTenantRequest_Begin) Reset() {
 	*x = ImportTenantRequest_Begin{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[15]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1230,7 +1483,7 @@ func (x *ImportTenantRequest_Begin) String() string {
 func (*ImportTenantRequest_Begin) ProtoMessage() {}
 
 func (x *ImportTenantRequest_Begin) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[15]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1271,7 +1524,7 @@ type ImportTenantRequest_Content struct {
 
 func (x *ImportTenantRequest_Content) Reset() {
 	*x = ImportTenantRequest_Content{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[16]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1283,7 +1536,7 @@ func (x *ImportTenantRequest_Content) String() string {
 func (*ImportTenantRequest_Content) ProtoMessage() {}
 
 func (x *ImportTenantRequest_Content) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[16]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1323,7 +1576,7 @@ type ImportTenantRequest_Finish struct {
 
 func (x *ImportTenantRequest_Finish) Reset() {
 	*x = ImportTenantRequest_Finish{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[17]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1335,7 +1588,7 @@ func (x *ImportTenantRequest_Finish) String() string {
 func (*ImportTenantRequest_Finish) ProtoMessage() {}
 
 func (x *ImportTenantRequest_Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[17]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1375,7 +1628,7 @@ type ImportTenantRequest_Users struct {
 
 func (x *ImportTenantRequest_Users) Reset() {
 	*x = ImportTenantRequest_Users{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[18]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1387,7 +1640,7 @@ func (x *ImportTenantRequest_Users) String() string {
 func (*ImportTenantRequest_Users) ProtoMessage() {}
 
 func (x *ImportTenantRequest_Users) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[18]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1415,6 +1668,58 @@ func (x *ImportTenantRequest_Users) GetRoles() []*TenantRole {
 		return x.Roles
 	}
 	return nil
+}
+
+type ReadTenantResponse_Size struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Bytes         int64                  `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"` // as in TenantInfo
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadTenantResponse_Size) Reset() {
+	*x = ReadTenantResponse_Size{}
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadTenantResponse_Size) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadTenantResponse_Size) ProtoMessage() {}
+
+func (x *ReadTenantResponse_Size) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadTenantResponse_Size.ProtoReflect.Descriptor instead.
+func (*ReadTenantResponse_Size) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{15, 0}
+}
+
+func (x *ReadTenantResponse_Size) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *ReadTenantResponse_Size) GetBytes() int64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
 }
 
 var File_kvorum_v1_tenant_proto protoreflect.FileDescriptor
@@ -1546,13 +1851,44 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"with_salts\x18\x04 \x01(\bR\twithSalts\"y\n" +
 	"\x13ListTenantsResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12/\n" +
-	"\atenants\x18\x02 \x03(\v2\x15.kvorum.v1.TenantInfoR\atenants2\xe4\x03\n" +
+	"\atenants\x18\x02 \x03(\v2\x15.kvorum.v1.TenantInfoR\atenants\"\x9c\x03\n" +
+	"\x11ReadTenantRequest\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x120\n" +
+	"\aoptions\x18\x03 \x01(\v2\x16.kvorum.v1.ReadOptionsR\aoptions\x12>\n" +
+	"\acontent\x18\x04 \x01(\x0e2$.kvorum.v1.ReadTenantRequest.ContentR\acontent\x12\x16\n" +
+	"\x06prefix\x18\x05 \x01(\fR\x06prefix\x12\x1a\n" +
+	"\brevision\x18\x06 \x01(\x03R\brevision\x12\x1b\n" +
+	"\tafter_key\x18\a \x01(\fR\bafterKey\x12$\n" +
+	"\vafter_lease\x18\b \x01(\x03H\x00R\n" +
+	"afterLease\x88\x01\x01\"[\n" +
+	"\aContent\x12\x17\n" +
+	"\x13CONTENT_UNSPECIFIED\x10\x00\x12\x10\n" +
+	"\fCONTENT_KEYS\x10\x01\x12\x11\n" +
+	"\rCONTENT_SIZES\x10\x02\x12\x12\n" +
+	"\x0eCONTENT_LEASES\x10\x03B\x0e\n" +
+	"\f_after_lease\"\x80\x03\n" +
+	"\x12ReadTenantResponse\x121\n" +
+	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12\x1b\n" +
+	"\ttenant_id\x18\x02 \x01(\x06R\btenantId\x12\x1a\n" +
+	"\brevision\x18\x03 \x01(\x03R\brevision\x12\x19\n" +
+	"\bhas_more\x18\x04 \x01(\bR\ahasMore\x12\x19\n" +
+	"\blast_key\x18\x05 \x01(\fR\alastKey\x12(\n" +
+	"\x04keys\x18\x06 \x03(\v2\x14.kvorum.v1.TenantKeyR\x04keys\x128\n" +
+	"\x05sizes\x18\a \x03(\v2\".kvorum.v1.ReadTenantResponse.SizeR\x05sizes\x124\n" +
+	"\x06leases\x18\b \x03(\v2\x1c.kvorum.v1.TenantLeaseRecordR\x06leases\x1a.\n" +
+	"\x04Size\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
+	"\x05bytes\x18\x02 \x01(\x03R\x05bytes2\xbd\x04\n" +
 	"\rTenantService\x12]\n" +
 	"\fCreateTenant\x12\x1e.kvorum.v1.CreateTenantRequest\x1a\x1f.kvorum.v1.CreateTenantResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x03\x12Z\n" +
 	"\vAlterTenant\x12\x1d.kvorum.v1.AlterTenantRequest\x1a\x1e.kvorum.v1.AlterTenantResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x03\x12]\n" +
 	"\fDeleteTenant\x12\x1e.kvorum.v1.DeleteTenantRequest\x1a\x1f.kvorum.v1.DeleteTenantResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x03\x12]\n" +
 	"\fImportTenant\x12\x1e.kvorum.v1.ImportTenantRequest\x1a\x1f.kvorum.v1.ImportTenantResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x03\x12Z\n" +
-	"\vListTenants\x12\x1d.kvorum.v1.ListTenantsRequest\x1a\x1e.kvorum.v1.ListTenantsResponse\"\f\xda\xe2\x18\x04\b\x02\x10\b\xe0\xe2\x18\x01B=\n" +
+	"\vListTenants\x12\x1d.kvorum.v1.ListTenantsRequest\x1a\x1e.kvorum.v1.ListTenantsResponse\"\f\xda\xe2\x18\x04\b\x02\x10\b\xe0\xe2\x18\x01\x12W\n" +
+	"\n" +
+	"ReadTenant\x12\x1c.kvorum.v1.ReadTenantRequest\x1a\x1d.kvorum.v1.ReadTenantResponse\"\f\xda\xe2\x18\x04\b\x02\x10\x02\xe0\xe2\x18\x01B=\n" +
 	"\tkvorum.v1B\x10TenantOuterClassZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
 var (
@@ -1567,87 +1903,100 @@ func file_kvorum_v1_tenant_proto_rawDescGZIP() []byte {
 	return file_kvorum_v1_tenant_proto_rawDescData
 }
 
-var file_kvorum_v1_tenant_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_kvorum_v1_tenant_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_kvorum_v1_tenant_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_kvorum_v1_tenant_proto_goTypes = []any{
-	(*TenantLimits)(nil),                // 0: kvorum.v1.TenantLimits
-	(*TenantPort)(nil),                  // 1: kvorum.v1.TenantPort
-	(*TenantBindingChange)(nil),         // 2: kvorum.v1.TenantBindingChange
-	(*TenantInfo)(nil),                  // 3: kvorum.v1.TenantInfo
-	(*CreateTenantRequest)(nil),         // 4: kvorum.v1.CreateTenantRequest
-	(*CreateTenantResponse)(nil),        // 5: kvorum.v1.CreateTenantResponse
-	(*AlterTenantRequest)(nil),          // 6: kvorum.v1.AlterTenantRequest
-	(*AlterTenantResponse)(nil),         // 7: kvorum.v1.AlterTenantResponse
-	(*DeleteTenantRequest)(nil),         // 8: kvorum.v1.DeleteTenantRequest
-	(*DeleteTenantResponse)(nil),        // 9: kvorum.v1.DeleteTenantResponse
-	(*ImportTenantRequest)(nil),         // 10: kvorum.v1.ImportTenantRequest
-	(*ImportTenantResponse)(nil),        // 11: kvorum.v1.ImportTenantResponse
-	(*ListTenantsRequest)(nil),          // 12: kvorum.v1.ListTenantsRequest
-	(*ListTenantsResponse)(nil),         // 13: kvorum.v1.ListTenantsResponse
-	(*TenantInfo_Binding)(nil),          // 14: kvorum.v1.TenantInfo.Binding
-	(*ImportTenantRequest_Begin)(nil),   // 15: kvorum.v1.ImportTenantRequest.Begin
-	(*ImportTenantRequest_Content)(nil), // 16: kvorum.v1.ImportTenantRequest.Content
-	(*ImportTenantRequest_Finish)(nil),  // 17: kvorum.v1.ImportTenantRequest.Finish
-	(*ImportTenantRequest_Users)(nil),   // 18: kvorum.v1.ImportTenantRequest.Users
-	(*TenantBinding_Password)(nil),      // 19: kvorum.v1.TenantBinding.Password
-	(TenantState)(0),                    // 20: kvorum.v1.TenantState
-	(*TenantBinding)(nil),               // 21: kvorum.v1.TenantBinding
-	(*WriteOptions)(nil),                // 22: kvorum.v1.WriteOptions
-	(*ResponseHeader)(nil),              // 23: kvorum.v1.ResponseHeader
-	(*ReadOptions)(nil),                 // 24: kvorum.v1.ReadOptions
-	(*TenantLeaseRecord)(nil),           // 25: kvorum.v1.TenantLeaseRecord
-	(*TenantKey)(nil),                   // 26: kvorum.v1.TenantKey
-	(*TenantRole)(nil),                  // 27: kvorum.v1.TenantRole
+	(ReadTenantRequest_Content)(0),      // 0: kvorum.v1.ReadTenantRequest.Content
+	(*TenantLimits)(nil),                // 1: kvorum.v1.TenantLimits
+	(*TenantPort)(nil),                  // 2: kvorum.v1.TenantPort
+	(*TenantBindingChange)(nil),         // 3: kvorum.v1.TenantBindingChange
+	(*TenantInfo)(nil),                  // 4: kvorum.v1.TenantInfo
+	(*CreateTenantRequest)(nil),         // 5: kvorum.v1.CreateTenantRequest
+	(*CreateTenantResponse)(nil),        // 6: kvorum.v1.CreateTenantResponse
+	(*AlterTenantRequest)(nil),          // 7: kvorum.v1.AlterTenantRequest
+	(*AlterTenantResponse)(nil),         // 8: kvorum.v1.AlterTenantResponse
+	(*DeleteTenantRequest)(nil),         // 9: kvorum.v1.DeleteTenantRequest
+	(*DeleteTenantResponse)(nil),        // 10: kvorum.v1.DeleteTenantResponse
+	(*ImportTenantRequest)(nil),         // 11: kvorum.v1.ImportTenantRequest
+	(*ImportTenantResponse)(nil),        // 12: kvorum.v1.ImportTenantResponse
+	(*ListTenantsRequest)(nil),          // 13: kvorum.v1.ListTenantsRequest
+	(*ListTenantsResponse)(nil),         // 14: kvorum.v1.ListTenantsResponse
+	(*ReadTenantRequest)(nil),           // 15: kvorum.v1.ReadTenantRequest
+	(*ReadTenantResponse)(nil),          // 16: kvorum.v1.ReadTenantResponse
+	(*TenantInfo_Binding)(nil),          // 17: kvorum.v1.TenantInfo.Binding
+	(*ImportTenantRequest_Begin)(nil),   // 18: kvorum.v1.ImportTenantRequest.Begin
+	(*ImportTenantRequest_Content)(nil), // 19: kvorum.v1.ImportTenantRequest.Content
+	(*ImportTenantRequest_Finish)(nil),  // 20: kvorum.v1.ImportTenantRequest.Finish
+	(*ImportTenantRequest_Users)(nil),   // 21: kvorum.v1.ImportTenantRequest.Users
+	(*ReadTenantResponse_Size)(nil),     // 22: kvorum.v1.ReadTenantResponse.Size
+	(*TenantBinding_Password)(nil),      // 23: kvorum.v1.TenantBinding.Password
+	(TenantState)(0),                    // 24: kvorum.v1.TenantState
+	(*TenantBinding)(nil),               // 25: kvorum.v1.TenantBinding
+	(*WriteOptions)(nil),                // 26: kvorum.v1.WriteOptions
+	(*ResponseHeader)(nil),              // 27: kvorum.v1.ResponseHeader
+	(*ReadOptions)(nil),                 // 28: kvorum.v1.ReadOptions
+	(*TenantKey)(nil),                   // 29: kvorum.v1.TenantKey
+	(*TenantLeaseRecord)(nil),           // 30: kvorum.v1.TenantLeaseRecord
+	(*TenantRole)(nil),                  // 31: kvorum.v1.TenantRole
 }
 var file_kvorum_v1_tenant_proto_depIdxs = []int32{
-	19, // 0: kvorum.v1.TenantBindingChange.password:type_name -> kvorum.v1.TenantBinding.Password
-	20, // 1: kvorum.v1.TenantInfo.state:type_name -> kvorum.v1.TenantState
-	0,  // 2: kvorum.v1.TenantInfo.limits:type_name -> kvorum.v1.TenantLimits
-	14, // 3: kvorum.v1.TenantInfo.bindings:type_name -> kvorum.v1.TenantInfo.Binding
-	1,  // 4: kvorum.v1.TenantInfo.port:type_name -> kvorum.v1.TenantPort
-	0,  // 5: kvorum.v1.CreateTenantRequest.limits:type_name -> kvorum.v1.TenantLimits
-	21, // 6: kvorum.v1.CreateTenantRequest.bindings:type_name -> kvorum.v1.TenantBinding
-	22, // 7: kvorum.v1.CreateTenantRequest.options:type_name -> kvorum.v1.WriteOptions
-	1,  // 8: kvorum.v1.CreateTenantRequest.port:type_name -> kvorum.v1.TenantPort
-	2,  // 9: kvorum.v1.CreateTenantRequest.changes:type_name -> kvorum.v1.TenantBindingChange
-	23, // 10: kvorum.v1.CreateTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
-	3,  // 11: kvorum.v1.CreateTenantResponse.tenant:type_name -> kvorum.v1.TenantInfo
-	0,  // 12: kvorum.v1.AlterTenantRequest.limits:type_name -> kvorum.v1.TenantLimits
-	21, // 13: kvorum.v1.AlterTenantRequest.bind:type_name -> kvorum.v1.TenantBinding
-	22, // 14: kvorum.v1.AlterTenantRequest.options:type_name -> kvorum.v1.WriteOptions
-	1,  // 15: kvorum.v1.AlterTenantRequest.port:type_name -> kvorum.v1.TenantPort
-	2,  // 16: kvorum.v1.AlterTenantRequest.changes:type_name -> kvorum.v1.TenantBindingChange
-	23, // 17: kvorum.v1.AlterTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
-	3,  // 18: kvorum.v1.AlterTenantResponse.tenant:type_name -> kvorum.v1.TenantInfo
-	22, // 19: kvorum.v1.DeleteTenantRequest.options:type_name -> kvorum.v1.WriteOptions
-	23, // 20: kvorum.v1.DeleteTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
-	15, // 21: kvorum.v1.ImportTenantRequest.begin:type_name -> kvorum.v1.ImportTenantRequest.Begin
-	16, // 22: kvorum.v1.ImportTenantRequest.content:type_name -> kvorum.v1.ImportTenantRequest.Content
-	17, // 23: kvorum.v1.ImportTenantRequest.finish:type_name -> kvorum.v1.ImportTenantRequest.Finish
-	22, // 24: kvorum.v1.ImportTenantRequest.options:type_name -> kvorum.v1.WriteOptions
-	18, // 25: kvorum.v1.ImportTenantRequest.users:type_name -> kvorum.v1.ImportTenantRequest.Users
-	23, // 26: kvorum.v1.ImportTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
-	24, // 27: kvorum.v1.ListTenantsRequest.options:type_name -> kvorum.v1.ReadOptions
-	23, // 28: kvorum.v1.ListTenantsResponse.header:type_name -> kvorum.v1.ResponseHeader
-	3,  // 29: kvorum.v1.ListTenantsResponse.tenants:type_name -> kvorum.v1.TenantInfo
-	25, // 30: kvorum.v1.ImportTenantRequest.Content.leases:type_name -> kvorum.v1.TenantLeaseRecord
-	26, // 31: kvorum.v1.ImportTenantRequest.Content.keys:type_name -> kvorum.v1.TenantKey
-	21, // 32: kvorum.v1.ImportTenantRequest.Users.users:type_name -> kvorum.v1.TenantBinding
-	27, // 33: kvorum.v1.ImportTenantRequest.Users.roles:type_name -> kvorum.v1.TenantRole
-	4,  // 34: kvorum.v1.TenantService.CreateTenant:input_type -> kvorum.v1.CreateTenantRequest
-	6,  // 35: kvorum.v1.TenantService.AlterTenant:input_type -> kvorum.v1.AlterTenantRequest
-	8,  // 36: kvorum.v1.TenantService.DeleteTenant:input_type -> kvorum.v1.DeleteTenantRequest
-	10, // 37: kvorum.v1.TenantService.ImportTenant:input_type -> kvorum.v1.ImportTenantRequest
-	12, // 38: kvorum.v1.TenantService.ListTenants:input_type -> kvorum.v1.ListTenantsRequest
-	5,  // 39: kvorum.v1.TenantService.CreateTenant:output_type -> kvorum.v1.CreateTenantResponse
-	7,  // 40: kvorum.v1.TenantService.AlterTenant:output_type -> kvorum.v1.AlterTenantResponse
-	9,  // 41: kvorum.v1.TenantService.DeleteTenant:output_type -> kvorum.v1.DeleteTenantResponse
-	11, // 42: kvorum.v1.TenantService.ImportTenant:output_type -> kvorum.v1.ImportTenantResponse
-	13, // 43: kvorum.v1.TenantService.ListTenants:output_type -> kvorum.v1.ListTenantsResponse
-	39, // [39:44] is the sub-list for method output_type
-	34, // [34:39] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	23, // 0: kvorum.v1.TenantBindingChange.password:type_name -> kvorum.v1.TenantBinding.Password
+	24, // 1: kvorum.v1.TenantInfo.state:type_name -> kvorum.v1.TenantState
+	1,  // 2: kvorum.v1.TenantInfo.limits:type_name -> kvorum.v1.TenantLimits
+	17, // 3: kvorum.v1.TenantInfo.bindings:type_name -> kvorum.v1.TenantInfo.Binding
+	2,  // 4: kvorum.v1.TenantInfo.port:type_name -> kvorum.v1.TenantPort
+	1,  // 5: kvorum.v1.CreateTenantRequest.limits:type_name -> kvorum.v1.TenantLimits
+	25, // 6: kvorum.v1.CreateTenantRequest.bindings:type_name -> kvorum.v1.TenantBinding
+	26, // 7: kvorum.v1.CreateTenantRequest.options:type_name -> kvorum.v1.WriteOptions
+	2,  // 8: kvorum.v1.CreateTenantRequest.port:type_name -> kvorum.v1.TenantPort
+	3,  // 9: kvorum.v1.CreateTenantRequest.changes:type_name -> kvorum.v1.TenantBindingChange
+	27, // 10: kvorum.v1.CreateTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	4,  // 11: kvorum.v1.CreateTenantResponse.tenant:type_name -> kvorum.v1.TenantInfo
+	1,  // 12: kvorum.v1.AlterTenantRequest.limits:type_name -> kvorum.v1.TenantLimits
+	25, // 13: kvorum.v1.AlterTenantRequest.bind:type_name -> kvorum.v1.TenantBinding
+	26, // 14: kvorum.v1.AlterTenantRequest.options:type_name -> kvorum.v1.WriteOptions
+	2,  // 15: kvorum.v1.AlterTenantRequest.port:type_name -> kvorum.v1.TenantPort
+	3,  // 16: kvorum.v1.AlterTenantRequest.changes:type_name -> kvorum.v1.TenantBindingChange
+	27, // 17: kvorum.v1.AlterTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	4,  // 18: kvorum.v1.AlterTenantResponse.tenant:type_name -> kvorum.v1.TenantInfo
+	26, // 19: kvorum.v1.DeleteTenantRequest.options:type_name -> kvorum.v1.WriteOptions
+	27, // 20: kvorum.v1.DeleteTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	18, // 21: kvorum.v1.ImportTenantRequest.begin:type_name -> kvorum.v1.ImportTenantRequest.Begin
+	19, // 22: kvorum.v1.ImportTenantRequest.content:type_name -> kvorum.v1.ImportTenantRequest.Content
+	20, // 23: kvorum.v1.ImportTenantRequest.finish:type_name -> kvorum.v1.ImportTenantRequest.Finish
+	26, // 24: kvorum.v1.ImportTenantRequest.options:type_name -> kvorum.v1.WriteOptions
+	21, // 25: kvorum.v1.ImportTenantRequest.users:type_name -> kvorum.v1.ImportTenantRequest.Users
+	27, // 26: kvorum.v1.ImportTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	28, // 27: kvorum.v1.ListTenantsRequest.options:type_name -> kvorum.v1.ReadOptions
+	27, // 28: kvorum.v1.ListTenantsResponse.header:type_name -> kvorum.v1.ResponseHeader
+	4,  // 29: kvorum.v1.ListTenantsResponse.tenants:type_name -> kvorum.v1.TenantInfo
+	28, // 30: kvorum.v1.ReadTenantRequest.options:type_name -> kvorum.v1.ReadOptions
+	0,  // 31: kvorum.v1.ReadTenantRequest.content:type_name -> kvorum.v1.ReadTenantRequest.Content
+	27, // 32: kvorum.v1.ReadTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	29, // 33: kvorum.v1.ReadTenantResponse.keys:type_name -> kvorum.v1.TenantKey
+	22, // 34: kvorum.v1.ReadTenantResponse.sizes:type_name -> kvorum.v1.ReadTenantResponse.Size
+	30, // 35: kvorum.v1.ReadTenantResponse.leases:type_name -> kvorum.v1.TenantLeaseRecord
+	30, // 36: kvorum.v1.ImportTenantRequest.Content.leases:type_name -> kvorum.v1.TenantLeaseRecord
+	29, // 37: kvorum.v1.ImportTenantRequest.Content.keys:type_name -> kvorum.v1.TenantKey
+	25, // 38: kvorum.v1.ImportTenantRequest.Users.users:type_name -> kvorum.v1.TenantBinding
+	31, // 39: kvorum.v1.ImportTenantRequest.Users.roles:type_name -> kvorum.v1.TenantRole
+	5,  // 40: kvorum.v1.TenantService.CreateTenant:input_type -> kvorum.v1.CreateTenantRequest
+	7,  // 41: kvorum.v1.TenantService.AlterTenant:input_type -> kvorum.v1.AlterTenantRequest
+	9,  // 42: kvorum.v1.TenantService.DeleteTenant:input_type -> kvorum.v1.DeleteTenantRequest
+	11, // 43: kvorum.v1.TenantService.ImportTenant:input_type -> kvorum.v1.ImportTenantRequest
+	13, // 44: kvorum.v1.TenantService.ListTenants:input_type -> kvorum.v1.ListTenantsRequest
+	15, // 45: kvorum.v1.TenantService.ReadTenant:input_type -> kvorum.v1.ReadTenantRequest
+	6,  // 46: kvorum.v1.TenantService.CreateTenant:output_type -> kvorum.v1.CreateTenantResponse
+	8,  // 47: kvorum.v1.TenantService.AlterTenant:output_type -> kvorum.v1.AlterTenantResponse
+	10, // 48: kvorum.v1.TenantService.DeleteTenant:output_type -> kvorum.v1.DeleteTenantResponse
+	12, // 49: kvorum.v1.TenantService.ImportTenant:output_type -> kvorum.v1.ImportTenantResponse
+	14, // 50: kvorum.v1.TenantService.ListTenants:output_type -> kvorum.v1.ListTenantsResponse
+	16, // 51: kvorum.v1.TenantService.ReadTenant:output_type -> kvorum.v1.ReadTenantResponse
+	46, // [46:52] is the sub-list for method output_type
+	40, // [40:46] is the sub-list for method input_type
+	40, // [40:40] is the sub-list for extension type_name
+	40, // [40:40] is the sub-list for extension extendee
+	0,  // [0:40] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_tenant_proto_init() }
@@ -1666,18 +2015,20 @@ func file_kvorum_v1_tenant_proto_init() {
 		(*ImportTenantRequest_Content_)(nil),
 		(*ImportTenantRequest_Finish_)(nil),
 	}
+	file_kvorum_v1_tenant_proto_msgTypes[14].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_tenant_proto_rawDesc), len(file_kvorum_v1_tenant_proto_rawDesc)),
-			NumEnums:      0,
-			NumMessages:   19,
+			NumEnums:      1,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
 		GoTypes:           file_kvorum_v1_tenant_proto_goTypes,
 		DependencyIndexes: file_kvorum_v1_tenant_proto_depIdxs,
+		EnumInfos:         file_kvorum_v1_tenant_proto_enumTypes,
 		MessageInfos:      file_kvorum_v1_tenant_proto_msgTypes,
 	}.Build()
 	File_kvorum_v1_tenant_proto = out.File

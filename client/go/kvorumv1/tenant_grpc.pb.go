@@ -23,6 +23,7 @@ const (
 	TenantService_DeleteTenant_FullMethodName = "/kvorum.v1.TenantService/DeleteTenant"
 	TenantService_ImportTenant_FullMethodName = "/kvorum.v1.TenantService/ImportTenant"
 	TenantService_ListTenants_FullMethodName  = "/kvorum.v1.TenantService/ListTenants"
+	TenantService_ReadTenant_FullMethodName   = "/kvorum.v1.TenantService/ReadTenant"
 )
 
 // TenantServiceClient is the client API for TenantService service.
@@ -44,6 +45,9 @@ type TenantServiceClient interface {
 	// Executes one step of an import.
 	ImportTenant(ctx context.Context, in *ImportTenantRequest, opts ...grpc.CallOption) (*ImportTenantResponse, error)
 	ListTenants(ctx context.Context, in *ListTenantsRequest, opts ...grpc.CallOption) (*ListTenantsResponse, error)
+	// Returns one page of a tenant's keys or leases. Fails with POSITION_DISCARDED if the history no
+	// longer has the revision.
+	ReadTenant(ctx context.Context, in *ReadTenantRequest, opts ...grpc.CallOption) (*ReadTenantResponse, error)
 }
 
 type tenantServiceClient struct {
@@ -104,6 +108,16 @@ func (c *tenantServiceClient) ListTenants(ctx context.Context, in *ListTenantsRe
 	return out, nil
 }
 
+func (c *tenantServiceClient) ReadTenant(ctx context.Context, in *ReadTenantRequest, opts ...grpc.CallOption) (*ReadTenantResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReadTenantResponse)
+	err := c.cc.Invoke(ctx, TenantService_ReadTenant_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // TenantServiceServer is the server API for TenantService service.
 // All implementations must embed UnimplementedTenantServiceServer
 // for forward compatibility.
@@ -123,6 +137,9 @@ type TenantServiceServer interface {
 	// Executes one step of an import.
 	ImportTenant(context.Context, *ImportTenantRequest) (*ImportTenantResponse, error)
 	ListTenants(context.Context, *ListTenantsRequest) (*ListTenantsResponse, error)
+	// Returns one page of a tenant's keys or leases. Fails with POSITION_DISCARDED if the history no
+	// longer has the revision.
+	ReadTenant(context.Context, *ReadTenantRequest) (*ReadTenantResponse, error)
 	mustEmbedUnimplementedTenantServiceServer()
 }
 
@@ -147,6 +164,9 @@ func (UnimplementedTenantServiceServer) ImportTenant(context.Context, *ImportTen
 }
 func (UnimplementedTenantServiceServer) ListTenants(context.Context, *ListTenantsRequest) (*ListTenantsResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method ListTenants not implemented")
+}
+func (UnimplementedTenantServiceServer) ReadTenant(context.Context, *ReadTenantRequest) (*ReadTenantResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method ReadTenant not implemented")
 }
 func (UnimplementedTenantServiceServer) mustEmbedUnimplementedTenantServiceServer() {}
 func (UnimplementedTenantServiceServer) testEmbeddedByValue()                       {}
@@ -259,6 +279,24 @@ func _TenantService_ListTenants_Handler(srv interface{}, ctx context.Context, de
 	return interceptor(ctx, in, info, handler)
 }
 
+func _TenantService_ReadTenant_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReadTenantRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(TenantServiceServer).ReadTenant(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: TenantService_ReadTenant_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(TenantServiceServer).ReadTenant(ctx, req.(*ReadTenantRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // TenantService_ServiceDesc is the grpc.ServiceDesc for TenantService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -285,6 +323,10 @@ var TenantService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListTenants",
 			Handler:    _TenantService_ListTenants_Handler,
+		},
+		{
+			MethodName: "ReadTenant",
+			Handler:    _TenantService_ReadTenant_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -110,6 +110,7 @@ class Methods:
     delete_tenant = Method(v1.DeleteTenantRequest, v1.DeleteTenantResponse)
     import_tenant = Method(v1.ImportTenantRequest, v1.ImportTenantResponse)
     list_tenants = Method(v1.ListTenantsRequest, v1.ListTenantsResponse)
+    read_tenant = Method(v1.ReadTenantRequest, v1.ReadTenantResponse)
 
     alter_user_scram_credentials = Method(v1.AlterUserScramCredentialsRequest, v1.AlterUserScramCredentialsResponse)
     describe_user_scram_credentials = Method(

@@ -29,6 +29,11 @@ uint64_t Keyspace::Hash() const {
                       static_cast<uint64_t>(trimmed_.value())});
 }
 
+Revision Keyspace::oldest_retained() const {
+  const bool has_first = !changes_.empty() && changes_.front().key.revision <= trimmed_;
+  return std::max(has_first ? trimmed_ - 1 : trimmed_, Revision(1));
+}
+
 size_t Keyspace::Count(const KeyRange& range) const {
   if (range.is_single()) {
     return keys_.Contains(range.key) ? 1 : 0;

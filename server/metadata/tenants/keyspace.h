@@ -67,6 +67,9 @@ class Keyspace {
   Revision revision() const { return revision_; }
   Revision compacted() const { return compacted_; }
   Revision trimmed() const { return trimmed_; }
+  // Returns the first revision whose state the history can rebuild. An import or a restore leaves
+  // no changes of the revision trimmed(), so the state before that is then unknown.
+  Revision oldest_retained() const;
   int64_t bytes() const { return bytes_; }
   int64_t history_bytes() const { return history_bytes_; }
   bool empty() const { return keys_.empty() && leases_.empty() && changes_.empty(); }

@@ -164,6 +164,8 @@ class ControllerClient {
                                                 const CallOptions& call = {});
   Result<v1::ListTenantsResponse> ListTenants(v1::ListTenantsRequest request,
                                               const CallOptions& call = {});
+  Result<v1::ReadTenantResponse> ReadTenant(v1::ReadTenantRequest request,
+                                            const CallOptions& call = {});
   Result<v1::SetPolicyResponse> SetPolicy(v1::SetPolicyRequest request,
                                           const CallOptions& call = {});
   Result<v1::DeletePolicyResponse> DeletePolicy(v1::DeletePolicyRequest request,
