@@ -13,6 +13,8 @@
 #include "client/cli/run_cli.h"
 #include "client/flags/standard_streams.h"
 #include "server/backup/backup.h"
+#include "server/backup/backup_format.h"
+#include "server/backup/tenant_extractor.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/kafka/kraft_files/import.h"
@@ -54,6 +56,22 @@ class ContentScan final : public BackupScan {
   backup::BackupLoader loader_;
 };
 
+class TenantScan final : public BackupScan {
+ public:
+  explicit TenantScan(const std::string& name) : extractor_(name) {}
+
+  absl::Status Add(std::string_view bytes) override { return extractor_.Add(bytes); }
+  absl::StatusOr<InspectedBackup> Finish() override {
+    KVORUM_ASSIGN_OR_RETURN(backup::ExtractedTenant tenant, extractor_.Finish());
+    return InspectedBackup{.head = tenant.head,
+                           .tenant_revision = tenant.settings.revision(),
+                           .tenant_content = std::move(tenant.content)};
+  }
+
+ private:
+  backup::TenantExtractor extractor_;
+};
+
 class ServerBackupInspector final : public BackupInspector {
  public:
   std::unique_ptr<BackupScan> ScanChecksums() const override {
@@ -62,6 +80,10 @@ class ServerBackupInspector final : public BackupInspector {
   std::unique_ptr<BackupScan> ScanContents() const override {
     return std::make_unique<ContentScan>();
   }
+  std::unique_ptr<BackupScan> ScanTenant(const std::string& name) const override {
+    return std::make_unique<TenantScan>(name);
+  }
+  bool IsBackup(std::string_view start) const override { return start.starts_with(backup::kMagic); }
   KraftImport ImportKraft(const KraftImportOptions& options) const override {
     const auto now = std::chrono::system_clock::now().time_since_epoch();
     kafka::ImportResult result = kafka::ImportKraft(

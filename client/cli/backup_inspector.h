@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "client/common/tls/stores.h"
 #include "kvorum/v1/backup.pb.h"
+#include "kvorum/v1/record.pb.h"
 
 namespace kvorum::client::cli {
 
@@ -18,6 +19,9 @@ struct InspectedBackup {
   v1::BackupHead head;
   std::string digest;         // SHA-256
   v1::BackupSummary summary;  // empty if the records were not replayed
+  // Only ScanTenant sets these.
+  int64_t tenant_revision = 0;
+  std::vector<v1::TenantContentRecord> tenant_content = {};
 };
 
 // Validates one backup file as its bytes arrive. Errors are final. Use from one thread.
@@ -56,6 +60,10 @@ class BackupInspector {
   virtual std::unique_ptr<BackupScan> ScanChecksums() const = 0;
   // Also replays the records, with the code that controllers use for a restore.
   virtual std::unique_ptr<BackupScan> ScanContents() const = 0;
+  // Verifies the checksums, and keeps only the keys and leases of the tenant `name`.
+  virtual std::unique_ptr<BackupScan> ScanTenant(const std::string& name) const = 0;
+  // Returns true if a file that starts with these bytes claims to be a backup.
+  virtual bool IsBackup(std::string_view start) const = 0;
   // Builds a backup from the directories of KRaft controllers. It writes nothing.
   virtual KraftImport ImportKraft(const KraftImportOptions& options) const = 0;
   // Reads the properties file of Kafka's command-line tools. The error holds no secret.

@@ -290,6 +290,10 @@ kvorumctl tenant unbind patroni --principal User:monitor
 kvorumctl tenant import patroni snapshot.db --dry-run
 # Restore one tenant from that file
 kvorumctl tenant import patroni snapshot.db --replace
+# Restore one tenant from a backup of the cluster
+kvorumctl tenant import patroni cluster.backup --replace
+# Take one team out of a shared etcd
+kvorumctl tenant import shop snapshot.db.gz --prefix /shop/
 # Move an etcd in with its users, roles and passwords
 kvorumctl tenant import vitess snapshot.db --with-users
 # Delete a tenant

@@ -188,7 +188,6 @@ func TestMigrationChangesNothingIfRefusedOrDry(t *testing.T) {
 	file := ok(os.ReadFile(good))(t)
 	c.Ctl("tenant", "create", "small", c.OwnPort("small"), "--max-bytes=1MiB")
 	c.Ctl("tenant", "create", "one-lease", c.OwnPort("one-lease"), "--max-leases=1")
-	c.Ctl("backup", "save", filepath.Join(c.Dir, "backup"))
 	before, history := readContents(t, client), c.Ctl("history", "--kind=tenant")
 
 	for path, message := range map[string]string{
@@ -196,7 +195,6 @@ func TestMigrationChangesNothingIfRefusedOrDry(t *testing.T) {
 		c.File("nearly", string(file[:len(file)-1])):                                  "is truncated",
 		c.File("changed", string(bytes.Replace(file, []byte("xx"), []byte("yy"), 1))): "SHA-256 does not match",
 		c.File("empty", ""):             "is not an etcd snapshot",
-		filepath.Join(c.Dir, "backup"):  "is not an etcd snapshot",
 		filepath.Join(c.Dir, "missing"): "No such file",
 		c.Dir:                           "is not a regular file",
 	} {

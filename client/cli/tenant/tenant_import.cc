@@ -12,7 +12,7 @@
 #include "client/cli/json.h"
 #include "client/cli/tenant/calls.h"
 #include "client/cli/tenant/etcd_users.h"
-#include "client/cli/tenant/mapped_file.h"
+#include "client/cli/tenant/tenant_source.h"
 #include "client/cli/tenant/text.h"
 #include "client/common/etcd_snapshot/reader.h"
 #include "client/random_id.h"
@@ -33,6 +33,8 @@ constexpr size_t kTenantStepBytes = 1 << 20;
 struct TenantImportArgs {
   std::string name;
   std::string path;
+  std::string prefix;
+  std::string source_tenant;  // in a backup; empty for `name`
   bool replaces = false;
   bool with_users = false;
   bool is_sure = false;
@@ -110,9 +112,10 @@ class TenantImporter {
   std::string FindObstacle(const v1::TenantInfo& tenant) const {
     if (!args_.replaces && tenant.state() == v1::TENANT_STATE_SERVING &&
         tenant.key_count() + tenant.lease_count() > 0) {
-      return fmt::format("tenant {} has {} and {}. Add --replace to delete them", args_.name,
-                         TenantCountText(tenant.key_count(), "key"),
-                         TenantCountText(tenant.lease_count(), "lease"));
+      return fmt::format(
+          "tenant {} has {} and {}. {}", args_.name, TenantCountText(tenant.key_count(), "key"),
+          TenantCountText(tenant.lease_count(), "lease"),
+          args_.prefix.empty() ? "Add --replace to delete them" : "--prefix needs an empty tenant");
     }
     if (total_bytes_ > tenant.limits().max_bytes()) {
       return fmt::format(
@@ -299,15 +302,25 @@ class TenantImporter {
 };
 
 ExitCode RunTenantImport(const CommandContext& context, const TenantImportArgs& args) {
-  const Reading<std::unique_ptr<MappedFile>> file = MappedFile::Open(args.path);
-  if (!file.value) {
-    return context.Refuse(file.why);
+  TenantSource source;
+  if (const std::string problem = source.Load(
+          context, args.path, args.source_tenant.empty() ? args.name : args.source_tenant);
+      !problem.empty()) {
+    return context.Refuse(problem);
   }
-  absl::StatusOr<etcd_snapshot::Snapshot> snapshot = etcd_snapshot::Read((*file.value)->bytes());
-  if (!snapshot.ok()) {
-    return context.Refuse(args.path + " " + std::string(snapshot.status().message()));
+  if (!source.is_backup() && !args.source_tenant.empty()) {
+    return context.Refuse("--from-tenant needs a backup, and the file is an etcd snapshot");
   }
-  return TenantImporter(context, args, *std::move(snapshot)).Run();
+  if (source.is_backup() && args.with_users) {
+    return context.Refuse("--with-users needs an etcd snapshot, and the file is a backup");
+  }
+  if (!args.prefix.empty()) {
+    source.KeepPrefix(args.prefix);
+    if (source.snapshot().keys.empty()) {
+      return context.Refuse("no key has the prefix " + ValueText(args.prefix));
+    }
+  }
+  return TenantImporter(context, args, std::move(source.snapshot())).Run();
 }
 
 }  // namespace
@@ -316,16 +329,24 @@ void AddTenantImportCommand(CLI::App& app, CommandContext& context) {
   const auto args = std::make_shared<TenantImportArgs>();
   CLI::App& command =
       *AddVerb(*app.get_subcommand("tenant"), context, "import",
-               "Load the keys and leases of an etcd snapshot into a tenant", RunTenantImport, args);
+               "Load the keys and leases of an etcd snapshot or a backup into a tenant",
+               RunTenantImport, args);
   command.add_option("NAME", args->name, "Specify the tenant, which must exist")->required();
   command
       .add_option("FILE", args->path,
-                  "Read this output of 'etcdctl snapshot save', or a stopped member's "
-                  "member/snap/db")
+                  "Read this etcd snapshot, backup, or member/snap/db of a stopped member. It can "
+                  "be in gzip, or - for standard input")
       ->required();
   command.add_flag("--replace", args->replaces, "Delete the tenant's keys and leases first");
   command.add_flag("--with-users", args->with_users,
                    "Replace the tenant's users and roles with those of the file");
+  command
+      .add_option("--prefix", args->prefix,
+                  "Import only the keys with this prefix, and their leases")
+      ->excludes("--replace")
+      ->excludes("--with-users");
+  command.add_option("--from-tenant", args->source_tenant,
+                     "Take this tenant of a backup instead of NAME");
   command.add_flag("--yes", args->is_sure,
                    "Confirm that --replace deletes keys. A script must pass it");
   AddDryRunFlag(command, context);

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/cli/cli.h"
+#include "client/cli/tenant/mapped_file.h"
+#include "client/common/etcd_snapshot/reader.h"
+#include "kvorum/v1/record.pb.h"
+
+namespace kvorum::client::cli {
+
+// The keys and leases that an import or an export moves. It owns the bytes that its snapshot
+// borrows.
+class TenantSource {
+ public:
+  TenantSource() = default;
+  TenantSource(const TenantSource&) = delete;
+  TenantSource& operator=(const TenantSource&) = delete;
+
+  // Reads and verifies all of an etcd snapshot, or of a backup, from which it takes `tenant`. Both
+  // can be in gzip. `path` is a file, a pipe, or "-" for standard input. Returns why it cannot be
+  // read, or an empty string. Call this or Take once.
+  std::string Load(const CommandContext& context, const std::string& path,
+                   const std::string& tenant);
+  // Takes content whose keys are in order.
+  void Take(int64_t revision, std::vector<v1::TenantContentRecord> content);
+
+  // Drops the keys without `prefix`, the leases that then have no key, and all users and roles.
+  void KeepPrefix(std::string_view prefix);
+
+  etcd_snapshot::Snapshot& snapshot() { return snapshot_; }
+  bool is_backup() const { return is_backup_; }
+
+ private:
+  std::string LoadStream(const CommandContext& context, const std::string& path,
+                         const std::string& tenant);
+  std::string ParseSnapshot(const std::string& path, std::string_view bytes);
+
+  // One of these three holds the bytes.
+  std::unique_ptr<MappedFile> mapped_;
+  std::string streamed_;
+  std::vector<v1::TenantContentRecord> content_;
+  etcd_snapshot::Snapshot snapshot_;
+  bool is_backup_ = false;
+};
+
+}  // namespace kvorum::client::cli
