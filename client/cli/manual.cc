@@ -296,6 +296,10 @@ kvorumctl tenant import patroni cluster.backup --replace
 kvorumctl tenant import shop snapshot.db.gz --prefix /shop/
 # Move an etcd in with its users, roles and passwords
 kvorumctl tenant import vitess snapshot.db --with-users
+# Save a tenant as a snapshot that etcd can restore
+kvorumctl tenant export patroni snapshot.db
+# Do the same from a backup, without a cluster
+kvorumctl tenant export patroni snapshot.db --from-backup cluster.backup
 # Delete a tenant
 kvorumctl tenant delete patroni
 

@@ -51,6 +51,7 @@ constexpr Noun kNouns[] = {
     {KVORUM_VERBS(AddTenantCommands), v1::THING_KIND_TENANT},
     {KVORUM_VERBS(AddTenantUsageCommand)},
     {KVORUM_VERBS(AddTenantImportCommand)},
+    {KVORUM_VERBS(AddTenantExportCommand)},
     {KVORUM_VERBS(AddConfigCommands), v1::THING_KIND_CONFIG},
     {KVORUM_VERBS(AddQuotaCommands), v1::THING_KIND_QUOTA},
     {KVORUM_VERBS(AddPolicyCommands), v1::THING_KIND_POLICY},

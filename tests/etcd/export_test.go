@@ -75,3 +75,24 @@ func TestImportTakesBackupsGzipPipesAndPrefixes(t *testing.T) {
 	c.Ctl("tenant", "import", "other", backup, "--from-tenant", cluster.Tenant, "--prefix=a/")
 	requireSameContents(t, readContents(t, other), onlyTeam(original, "a/"))
 }
+
+func TestEtcdRestoresEveryExport(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Size: 1})
+	client, backup := c.Client(clientv3.Config{}), filepath.Join(c.Dir, "backup")
+	fillTeams(t, client)
+	original := readContents(t, client)
+	c.Ctl("backup", "save", backup)
+	requireExport := func(want storeContents, flags ...string) {
+		t.Helper()
+		file := filepath.Join(t.TempDir(), "export.db")
+		c.Ctl(append([]string{"tenant", "export", cluster.Tenant, file}, flags...)...)
+		restored := readContents(t, cluster.Start(t, cluster.Options{Etcd: true, Size: 1, Snapshot: file}).Client(clientv3.Config{}))
+		requireSameContents(t, restored, want)
+		requireEqual(t, "the revision", restored.revision, want.revision)
+	}
+	requireExport(original)
+	c.Members[0].Kill()
+	requireExport(onlyTeam(original, "b/"), "--from-backup", backup, "--prefix=b/")
+	requireCtl(t, c, 2, "has no tenant none", "tenant", "export", "none", filepath.Join(c.Dir, "none"), "--from-backup", backup)
+}

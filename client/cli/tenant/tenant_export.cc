@@ -1,0 +1,164 @@
+#include <unistd.h>
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/cli/json.h"
+#include "client/cli/standard_output.h"
+#include "client/cli/tenant/pages.h"
+#include "client/cli/tenant/tenant_source.h"
+#include "client/cli/tenant/text.h"
+#include "client/common/etcd_snapshot/writer.h"
+#include "client/common/file/atomic_file.h"
+
+namespace kvorum::client::cli {
+namespace {
+
+struct TenantExportArgs {
+  std::string name;
+  std::string path;
+  std::string backup;
+  std::string prefix;
+};
+
+// Reads the keys at one revision, and then the leases.
+std::optional<CallError> DownloadTenant(const CommandContext& context, const TenantExportArgs& args,
+                                        TenantSource& source) {
+  std::vector<v1::TenantContentRecord> content;
+  const auto keep = [&content](v1::ReadTenantResponse& page) {
+    v1::TenantContentRecord& part = content.emplace_back();
+    part.mutable_keys()->Swap(page.mutable_keys());
+    part.mutable_leases()->Swap(page.mutable_leases());
+  };
+  v1::ReadTenantRequest request;
+  request.set_name(args.name);
+  request.set_prefix(args.prefix);
+  request.set_content(v1::ReadTenantRequest::CONTENT_KEYS);
+  const Result<v1::ReadTenantResponse> keys = ReadTenantPages(context, request, keep);
+  if (!keys.ok()) {
+    return keys.error();
+  }
+  request.set_content(v1::ReadTenantRequest::CONTENT_LEASES);
+  request.set_revision(keys->revision());
+  if (const auto leases = ReadTenantPages(context, request, keep); !leases.ok()) {
+    return leases.error();
+  }
+  source.Take(keys->revision(), std::move(content));
+  return std::nullopt;
+}
+
+// A lease can end while its keys are being read. It is exported with a short time to live.
+void SettleEndedLeases(etcd_snapshot::Snapshot& snapshot) {
+  constexpr int64_t kShortestTtlSeconds = 2;
+  std::set<int64_t> known = {0};
+  for (const etcd_snapshot::Lease& lease : snapshot.leases) {
+    known.insert(lease.id);
+  }
+  for (const etcd_snapshot::Key& key : snapshot.keys) {
+    if (known.insert(key.lease).second) {
+      snapshot.leases.push_back({key.lease, kShortestTtlSeconds});
+    }
+  }
+}
+
+// Writes to `out` if `file` is null.
+absl::Status WriteEtcdSnapshot(const etcd_snapshot::Snapshot& snapshot, AtomicFile* file,
+                               std::ostream& out) {
+  constexpr size_t kChunkBytes = size_t{1} << 20;
+  etcd_snapshot::Writer writer(snapshot.revision);
+  for (const etcd_snapshot::Lease& lease : snapshot.leases) {
+    writer.Add(lease);
+  }
+  for (const etcd_snapshot::Key& key : snapshot.keys) {
+    writer.Add(key);
+  }
+  while (!writer.Prepare(kChunkBytes)) {
+  }
+  for (std::string chunk; !(chunk = writer.Next(kChunkBytes)).empty();) {
+    if (file == nullptr) {
+      out << chunk;
+    } else if (absl::Status status = file->Write(chunk); !status.ok()) {
+      return status;
+    }
+  }
+  if (file != nullptr) {
+    return file->Commit();
+  }
+  return out.flush() ? absl::OkStatus() : absl::DataLossError("cannot write to the output");
+}
+
+void PrintTenantExport(const CommandContext& context, const TenantExportArgs& args,
+                       const etcd_snapshot::Snapshot& snapshot, std::ostream& out) {
+  if (context.json()) {
+    out << JsonLine({{"tenant", args.name},
+                     {"revision", std::to_string(snapshot.revision)},
+                     {"key_count", snapshot.keys.size()},
+                     {"lease_count", snapshot.leases.size()}});
+    return;
+  }
+  out << Format("exported {} and {} of tenant {} at revision {}\n",
+                TenantCountText(std::ssize(snapshot.keys), "key"),
+                TenantCountText(std::ssize(snapshot.leases), "lease"), args.name,
+                snapshot.revision);
+}
+
+ExitCode RunTenantExport(const CommandContext& context, const TenantExportArgs& args) {
+  const bool is_printed = IsStandardOutput(args.path);
+  const absl::StatusOr<std::unique_ptr<AtomicFile>> file =
+      is_printed ? std::unique_ptr<AtomicFile>()
+                 : AtomicFile::Open(args.path, {.allows_stream = true});
+  if (!file.ok()) {
+    return context.Refuse(std::string(file.status().message()), ExitCode::kFailed);
+  }
+  if (is_printed ? ::isatty(STDOUT_FILENO) != 0 : (*file)->is_terminal()) {
+    return context.Refuse("the output is a terminal. Name a file or redirect the output");
+  }
+  TenantSource source;
+  if (args.backup.empty()) {
+    if (const std::optional<CallError> error = DownloadTenant(context, args, source)) {
+      return context.Fail(*error);
+    }
+    SettleEndedLeases(source.snapshot());
+  } else if (const std::string problem = source.Load(context, args.backup, args.name);
+             !problem.empty() || !source.is_backup()) {
+    return context.Refuse(problem.empty() ? args.backup + " is an etcd snapshot, not a backup"
+                                          : problem);
+  }
+  if (!args.prefix.empty()) {
+    source.KeepPrefix(args.prefix);
+  }
+  if (const absl::Status status = WriteEtcdSnapshot(source.snapshot(), file->get(), context.out);
+      !status.ok()) {
+    return context.Refuse(std::string(status.message()), ExitCode::kFailed);
+  }
+  PrintTenantExport(context, args, source.snapshot(), is_printed ? context.err : context.out);
+  return ExitCode::kOk;
+}
+
+}  // namespace
+
+void AddTenantExportCommand(CLI::App& app, CommandContext& context) {
+  const auto args = std::make_shared<TenantExportArgs>();
+  CLI::App& command = *app.get_subcommand("tenant")->add_subcommand(
+      "export", "Save a tenant's keys and leases as an etcd snapshot");
+  command.add_option("NAME", args->name, "Specify the tenant's name")->required();
+  command.add_option("FILE", args->path, "Write to this file, or - for standard output")
+      ->required();
+  command.add_option("--prefix", args->prefix,
+                     "Export only the keys with this prefix, and their leases");
+  command
+      .add_option("--from-backup", args->backup,
+                  "Read this backup, or - for standard input, instead of a cluster")
+      ->type_name("FILE");
+  command.callback([&context, args] {
+    context.is_offline = !args->backup.empty();
+    context.action = [&context, args] { return RunTenantExport(context, *args); };
+  });
+}
+
+}  // namespace kvorum::client::cli
