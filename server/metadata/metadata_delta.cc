@@ -78,6 +78,10 @@ void MetadataDelta::ReplayFeatureLevel(const v1::FeatureLevelRecord& record, Off
       Get<SessionsImage>().longest_ttl_ms() != 0) {
     Change<SessionsImage>().DropLongestTtl();
   }
+  if (Get<FeaturesImage>().metadata_level() < kTenantIsolationLevel &&
+      Get<TenantsImage>().HasOrigins()) {
+    Change<TenantsImage>().DropOrigins();
+  }
   const bool matches_ranges = Get<FeaturesImage>().metadata_level() >= kAclRangesLevel;
   if (Get<AclsImage>().matches_ranges != matches_ranges) {
     Change<AclsImage>().matches_ranges = matches_ranges;

@@ -30,7 +30,10 @@ bool NeedsTenantIsolationLevel(const v1::MetadataRecord& record) {
     case v1::MetadataRecord::kLockNumber:
       return record.lock_number().longest_ttl_ms() != 0;
     case v1::MetadataRecord::kTenantRevision:
-      return record.tenant_revision().remaining() > 0;
+      return record.tenant_revision().remaining() > 0 || record.tenant_revision().has_origin();
+    case v1::MetadataRecord::kTenantContent:
+      return !record.tenant_content().origins().empty() ||
+             record.tenant_content().trimmed_time_ms() != 0;
     case v1::MetadataRecord::kTenantCompaction:
       return record.tenant_compaction().max_drops() > 0;
     case v1::MetadataRecord::kTenant:

@@ -122,10 +122,11 @@ bool HasUnknownContent(const Inner& inner) {
   if constexpr (std::is_same_v<Inner, v1::WriteReasonRecord>) {
     return HasUnknownFields(inner) || (inner.has_outcome() && HasUnknownFields(inner.outcome()));
   } else if constexpr (std::is_same_v<Inner, v1::TenantRevisionRecord>) {
-    return HasUnknownFields(inner) || AnyHasUnknownFields(inner.operations());
+    return HasUnknownFields(inner) || AnyHasUnknownFields(inner.operations()) ||
+           (inner.has_origin() && HasUnknownFields(inner.origin()));
   } else if constexpr (std::is_same_v<Inner, v1::TenantContentRecord>) {
     return HasUnknownFields(inner) || AnyHasUnknownFields(inner.leases()) ||
-           AnyHasUnknownFields(inner.keys()) ||
+           AnyHasUnknownFields(inner.keys()) || AnyHasUnknownFields(inner.origins()) ||
            std::any_of(inner.changes().begin(), inner.changes().end(), [](const auto& change) {
              return HasUnknownFields(change) || HasUnknownFields(change.before());
            });

@@ -5628,6 +5628,75 @@ func (x *RemoveTenantRecord) GetName() string {
 	return ""
 }
 
+// The time and the caller of a tenant's revision. It needs level 12, and a downgrade drops it.
+type TenantOrigin struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	TimeMs        int64                  `protobuf:"varint,1,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"` // by the leader's clock, Unix milliseconds
+	User          string                 `protobuf:"bytes,2,opt,name=user,proto3" json:"user,omitempty"`                    // such as "User:app"; empty if a lease has expired
+	Address       string                 `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"`              // of the client, without the port
+	Revision      int64                  `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`           // only snapshots set it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantOrigin) Reset() {
+	*x = TenantOrigin{}
+	mi := &file_kvorum_v1_record_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantOrigin) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantOrigin) ProtoMessage() {}
+
+func (x *TenantOrigin) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_record_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantOrigin.ProtoReflect.Descriptor instead.
+func (*TenantOrigin) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *TenantOrigin) GetTimeMs() int64 {
+	if x != nil {
+		return x.TimeMs
+	}
+	return 0
+}
+
+func (x *TenantOrigin) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *TenantOrigin) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *TenantOrigin) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
 // One revision of a tenant, or the end of one of its leases. From level 12, a large revision takes
 // several records. The first has the operations and opens the revision. The others have only
 // `tenant_id`, `revision`, `change_count` and `remaining`, and the last makes the revision visible.
@@ -5639,13 +5708,14 @@ type TenantRevisionRecord struct {
 	EndedLease    int64                             `protobuf:"varint,4,opt,name=ended_lease,json=endedLease,proto3" json:"ended_lease,omitempty"`    // if not 0, this lease and its keys are removed
 	ChangeCount   int32                             `protobuf:"varint,5,opt,name=change_count,json=changeCount,proto3" json:"change_count,omitempty"` // the number of changed keys, which the replay checks
 	Remaining     int32                             `protobuf:"varint,6,opt,name=remaining,proto3" json:"remaining,omitempty"`                        // the changes that later records apply; needs level 12
+	Origin        *TenantOrigin                     `protobuf:"bytes,7,opt,name=origin,proto3" json:"origin,omitempty"`                               // only in the first record of a revision with changes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TenantRevisionRecord) Reset() {
 	*x = TenantRevisionRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[55]
+	mi := &file_kvorum_v1_record_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5657,7 +5727,7 @@ func (x *TenantRevisionRecord) String() string {
 func (*TenantRevisionRecord) ProtoMessage() {}
 
 func (x *TenantRevisionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[55]
+	mi := &file_kvorum_v1_record_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5670,7 +5740,7 @@ func (x *TenantRevisionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantRevisionRecord.ProtoReflect.Descriptor instead.
 func (*TenantRevisionRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{55}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *TenantRevisionRecord) GetTenantId() uint64 {
@@ -5715,6 +5785,13 @@ func (x *TenantRevisionRecord) GetRemaining() int32 {
 	return 0
 }
 
+func (x *TenantRevisionRecord) GetOrigin() *TenantOrigin {
+	if x != nil {
+		return x.Origin
+	}
+	return nil
+}
+
 // Grants a lease. Its deadline is soft state of the leader.
 type TenantLeaseRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5727,7 +5804,7 @@ type TenantLeaseRecord struct {
 
 func (x *TenantLeaseRecord) Reset() {
 	*x = TenantLeaseRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[56]
+	mi := &file_kvorum_v1_record_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5739,7 +5816,7 @@ func (x *TenantLeaseRecord) String() string {
 func (*TenantLeaseRecord) ProtoMessage() {}
 
 func (x *TenantLeaseRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[56]
+	mi := &file_kvorum_v1_record_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5752,7 +5829,7 @@ func (x *TenantLeaseRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantLeaseRecord.ProtoReflect.Descriptor instead.
 func (*TenantLeaseRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{56}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *TenantLeaseRecord) GetTenantId() uint64 {
@@ -5791,7 +5868,7 @@ type TenantCompactionRecord struct {
 
 func (x *TenantCompactionRecord) Reset() {
 	*x = TenantCompactionRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[57]
+	mi := &file_kvorum_v1_record_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5803,7 +5880,7 @@ func (x *TenantCompactionRecord) String() string {
 func (*TenantCompactionRecord) ProtoMessage() {}
 
 func (x *TenantCompactionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[57]
+	mi := &file_kvorum_v1_record_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5816,7 +5893,7 @@ func (x *TenantCompactionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantCompactionRecord.ProtoReflect.Descriptor instead.
 func (*TenantCompactionRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{57}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *TenantCompactionRecord) GetTenantId() uint64 {
@@ -5865,7 +5942,7 @@ type TenantKey struct {
 
 func (x *TenantKey) Reset() {
 	*x = TenantKey{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[58]
+	mi := &file_kvorum_v1_record_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5877,7 +5954,7 @@ func (x *TenantKey) String() string {
 func (*TenantKey) ProtoMessage() {}
 
 func (x *TenantKey) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[58]
+	mi := &file_kvorum_v1_record_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5890,7 +5967,7 @@ func (x *TenantKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantKey.ProtoReflect.Descriptor instead.
 func (*TenantKey) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{58}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *TenantKey) GetKey() []byte {
@@ -5951,18 +6028,21 @@ func (x *TenantKey) GetInHistory() bool {
 
 // Loads content without a revision, for snapshots and imports.
 type TenantContentRecord struct {
-	state         protoimpl.MessageState        `protogen:"open.v1"`
-	TenantId      uint64                        `protobuf:"fixed64,1,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
-	Leases        []*TenantLeaseRecord          `protobuf:"bytes,2,rep,name=leases,proto3" json:"leases,omitempty"`
-	Keys          []*TenantKey                  `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`
-	Changes       []*TenantContentRecord_Change `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"`
+	state    protoimpl.MessageState        `protogen:"open.v1"`
+	TenantId uint64                        `protobuf:"fixed64,1,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
+	Leases   []*TenantLeaseRecord          `protobuf:"bytes,2,rep,name=leases,proto3" json:"leases,omitempty"`
+	Keys     []*TenantKey                  `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`
+	Changes  []*TenantContentRecord_Change `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"`
+	// These two need level 12.
+	Origins       []*TenantOrigin `protobuf:"bytes,5,rep,name=origins,proto3" json:"origins,omitempty"`
+	TrimmedTimeMs int64           `protobuf:"varint,6,opt,name=trimmed_time_ms,json=trimmedTimeMs,proto3" json:"trimmed_time_ms,omitempty"` // of the last revision whose origin was dropped; 0 changes nothing
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TenantContentRecord) Reset() {
 	*x = TenantContentRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[59]
+	mi := &file_kvorum_v1_record_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5974,7 +6054,7 @@ func (x *TenantContentRecord) String() string {
 func (*TenantContentRecord) ProtoMessage() {}
 
 func (x *TenantContentRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[59]
+	mi := &file_kvorum_v1_record_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5987,7 +6067,7 @@ func (x *TenantContentRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantContentRecord.ProtoReflect.Descriptor instead.
 func (*TenantContentRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{59}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *TenantContentRecord) GetTenantId() uint64 {
@@ -6018,6 +6098,20 @@ func (x *TenantContentRecord) GetChanges() []*TenantContentRecord_Change {
 	return nil
 }
 
+func (x *TenantContentRecord) GetOrigins() []*TenantOrigin {
+	if x != nil {
+		return x.Origins
+	}
+	return nil
+}
+
+func (x *TenantContentRecord) GetTrimmedTimeMs() int64 {
+	if x != nil {
+		return x.TrimmedTimeMs
+	}
+	return 0
+}
+
 // Removes part of the content of a tenant that does not serve: changes, then keys, then leases.
 type TenantPurgeRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6029,7 +6123,7 @@ type TenantPurgeRecord struct {
 
 func (x *TenantPurgeRecord) Reset() {
 	*x = TenantPurgeRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[60]
+	mi := &file_kvorum_v1_record_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6041,7 +6135,7 @@ func (x *TenantPurgeRecord) String() string {
 func (*TenantPurgeRecord) ProtoMessage() {}
 
 func (x *TenantPurgeRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[60]
+	mi := &file_kvorum_v1_record_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6054,7 +6148,7 @@ func (x *TenantPurgeRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantPurgeRecord.ProtoReflect.Descriptor instead.
 func (*TenantPurgeRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{60}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *TenantPurgeRecord) GetTenantId() uint64 {
@@ -6085,7 +6179,7 @@ type EtcdMemberRecord struct {
 
 func (x *EtcdMemberRecord) Reset() {
 	*x = EtcdMemberRecord{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[61]
+	mi := &file_kvorum_v1_record_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6097,7 +6191,7 @@ func (x *EtcdMemberRecord) String() string {
 func (*EtcdMemberRecord) ProtoMessage() {}
 
 func (x *EtcdMemberRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[61]
+	mi := &file_kvorum_v1_record_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6110,7 +6204,7 @@ func (x *EtcdMemberRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EtcdMemberRecord.ProtoReflect.Descriptor instead.
 func (*EtcdMemberRecord) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{61}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *EtcdMemberRecord) GetNodeId() int32 {
@@ -6151,7 +6245,7 @@ type TenantOutcome struct {
 
 func (x *TenantOutcome) Reset() {
 	*x = TenantOutcome{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[62]
+	mi := &file_kvorum_v1_record_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6163,7 +6257,7 @@ func (x *TenantOutcome) String() string {
 func (*TenantOutcome) ProtoMessage() {}
 
 func (x *TenantOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[62]
+	mi := &file_kvorum_v1_record_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6176,7 +6270,7 @@ func (x *TenantOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantOutcome.ProtoReflect.Descriptor instead.
 func (*TenantOutcome) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{62}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *TenantOutcome) GetProcess() uint64 {
@@ -6227,7 +6321,7 @@ type ExpireRequestsRecord_Eviction struct {
 
 func (x *ExpireRequestsRecord_Eviction) Reset() {
 	*x = ExpireRequestsRecord_Eviction{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[64]
+	mi := &file_kvorum_v1_record_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6239,7 +6333,7 @@ func (x *ExpireRequestsRecord_Eviction) String() string {
 func (*ExpireRequestsRecord_Eviction) ProtoMessage() {}
 
 func (x *ExpireRequestsRecord_Eviction) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[64]
+	mi := &file_kvorum_v1_record_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6288,7 +6382,7 @@ type ClaimsRecord_Grants struct {
 
 func (x *ClaimsRecord_Grants) Reset() {
 	*x = ClaimsRecord_Grants{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[65]
+	mi := &file_kvorum_v1_record_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6300,7 +6394,7 @@ func (x *ClaimsRecord_Grants) String() string {
 func (*ClaimsRecord_Grants) ProtoMessage() {}
 
 func (x *ClaimsRecord_Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[65]
+	mi := &file_kvorum_v1_record_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6357,7 +6451,7 @@ type KafkaHistoryRecord_Refusal struct {
 
 func (x *KafkaHistoryRecord_Refusal) Reset() {
 	*x = KafkaHistoryRecord_Refusal{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[66]
+	mi := &file_kvorum_v1_record_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6369,7 +6463,7 @@ func (x *KafkaHistoryRecord_Refusal) String() string {
 func (*KafkaHistoryRecord_Refusal) ProtoMessage() {}
 
 func (x *KafkaHistoryRecord_Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[66]
+	mi := &file_kvorum_v1_record_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6426,7 +6520,7 @@ type TopicPolicyRecord_ConfigRule struct {
 
 func (x *TopicPolicyRecord_ConfigRule) Reset() {
 	*x = TopicPolicyRecord_ConfigRule{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[67]
+	mi := &file_kvorum_v1_record_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6438,7 +6532,7 @@ func (x *TopicPolicyRecord_ConfigRule) String() string {
 func (*TopicPolicyRecord_ConfigRule) ProtoMessage() {}
 
 func (x *TopicPolicyRecord_ConfigRule) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[67]
+	mi := &file_kvorum_v1_record_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6492,7 +6586,7 @@ type StalledBrokersRecord_StalledBroker struct {
 
 func (x *StalledBrokersRecord_StalledBroker) Reset() {
 	*x = StalledBrokersRecord_StalledBroker{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[68]
+	mi := &file_kvorum_v1_record_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6504,7 +6598,7 @@ func (x *StalledBrokersRecord_StalledBroker) String() string {
 func (*StalledBrokersRecord_StalledBroker) ProtoMessage() {}
 
 func (x *StalledBrokersRecord_StalledBroker) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[68]
+	mi := &file_kvorum_v1_record_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6543,7 +6637,7 @@ type BalanceSettings_Topics struct {
 
 func (x *BalanceSettings_Topics) Reset() {
 	*x = BalanceSettings_Topics{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[69]
+	mi := &file_kvorum_v1_record_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6555,7 +6649,7 @@ func (x *BalanceSettings_Topics) String() string {
 func (*BalanceSettings_Topics) ProtoMessage() {}
 
 func (x *BalanceSettings_Topics) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[69]
+	mi := &file_kvorum_v1_record_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6588,7 +6682,7 @@ type BalanceRecord_Removal struct {
 
 func (x *BalanceRecord_Removal) Reset() {
 	*x = BalanceRecord_Removal{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[70]
+	mi := &file_kvorum_v1_record_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6600,7 +6694,7 @@ func (x *BalanceRecord_Removal) String() string {
 func (*BalanceRecord_Removal) ProtoMessage() {}
 
 func (x *BalanceRecord_Removal) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[70]
+	mi := &file_kvorum_v1_record_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6641,7 +6735,7 @@ type BalanceRecord_Factor struct {
 
 func (x *BalanceRecord_Factor) Reset() {
 	*x = BalanceRecord_Factor{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[71]
+	mi := &file_kvorum_v1_record_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6653,7 +6747,7 @@ func (x *BalanceRecord_Factor) String() string {
 func (*BalanceRecord_Factor) ProtoMessage() {}
 
 func (x *BalanceRecord_Factor) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[71]
+	mi := &file_kvorum_v1_record_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6714,7 +6808,7 @@ type BalanceRecord_Move struct {
 
 func (x *BalanceRecord_Move) Reset() {
 	*x = BalanceRecord_Move{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[72]
+	mi := &file_kvorum_v1_record_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6726,7 +6820,7 @@ func (x *BalanceRecord_Move) String() string {
 func (*BalanceRecord_Move) ProtoMessage() {}
 
 func (x *BalanceRecord_Move) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[72]
+	mi := &file_kvorum_v1_record_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6842,7 +6936,7 @@ type TenantBinding_Password struct {
 
 func (x *TenantBinding_Password) Reset() {
 	*x = TenantBinding_Password{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[73]
+	mi := &file_kvorum_v1_record_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6854,7 +6948,7 @@ func (x *TenantBinding_Password) String() string {
 func (*TenantBinding_Password) ProtoMessage() {}
 
 func (x *TenantBinding_Password) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[73]
+	mi := &file_kvorum_v1_record_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6917,7 +7011,7 @@ type TenantRole_Permission struct {
 
 func (x *TenantRole_Permission) Reset() {
 	*x = TenantRole_Permission{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[74]
+	mi := &file_kvorum_v1_record_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6929,7 +7023,7 @@ func (x *TenantRole_Permission) String() string {
 func (*TenantRole_Permission) ProtoMessage() {}
 
 func (x *TenantRole_Permission) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[74]
+	mi := &file_kvorum_v1_record_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6987,7 +7081,7 @@ type TenantRevisionRecord_Operation struct {
 
 func (x *TenantRevisionRecord_Operation) Reset() {
 	*x = TenantRevisionRecord_Operation{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[75]
+	mi := &file_kvorum_v1_record_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6999,7 +7093,7 @@ func (x *TenantRevisionRecord_Operation) String() string {
 func (*TenantRevisionRecord_Operation) ProtoMessage() {}
 
 func (x *TenantRevisionRecord_Operation) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[75]
+	mi := &file_kvorum_v1_record_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7012,7 +7106,7 @@ func (x *TenantRevisionRecord_Operation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantRevisionRecord_Operation.ProtoReflect.Descriptor instead.
 func (*TenantRevisionRecord_Operation) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{55, 0}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{56, 0}
 }
 
 func (x *TenantRevisionRecord_Operation) GetKey() []byte {
@@ -7063,7 +7157,7 @@ type TenantContentRecord_Change struct {
 
 func (x *TenantContentRecord_Change) Reset() {
 	*x = TenantContentRecord_Change{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[76]
+	mi := &file_kvorum_v1_record_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7075,7 +7169,7 @@ func (x *TenantContentRecord_Change) String() string {
 func (*TenantContentRecord_Change) ProtoMessage() {}
 
 func (x *TenantContentRecord_Change) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[76]
+	mi := &file_kvorum_v1_record_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7088,7 +7182,7 @@ func (x *TenantContentRecord_Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantContentRecord_Change.ProtoReflect.Descriptor instead.
 func (*TenantContentRecord_Change) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{59, 0}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{60, 0}
 }
 
 func (x *TenantContentRecord_Change) GetRevision() int64 {
@@ -7627,7 +7721,12 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\fauth_changes\x18\x15 \x01(\x03R\vauthChanges\"E\n" +
 	"\x12RemoveTenantRecord\x12\x1b\n" +
 	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"\x86\x03\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"q\n" +
+	"\fTenantOrigin\x12\x17\n" +
+	"\atime_ms\x18\x01 \x01(\x03R\x06timeMs\x12\x12\n" +
+	"\x04user\x18\x02 \x01(\tR\x04user\x12\x18\n" +
+	"\aaddress\x18\x03 \x01(\tR\aaddress\x12\x1a\n" +
+	"\brevision\x18\x04 \x01(\x03R\brevision\"\xb7\x03\n" +
 	"\x14TenantRevisionRecord\x12\x1b\n" +
 	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x03R\brevision\x12I\n" +
@@ -7637,7 +7736,8 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\vended_lease\x18\x04 \x01(\x03R\n" +
 	"endedLease\x12!\n" +
 	"\fchange_count\x18\x05 \x01(\x05R\vchangeCount\x12\x1c\n" +
-	"\tremaining\x18\x06 \x01(\x05R\tremaining\x1a\x87\x01\n" +
+	"\tremaining\x18\x06 \x01(\x05R\tremaining\x12/\n" +
+	"\x06origin\x18\a \x01(\v2\x17.kvorum.v1.TenantOriginR\x06origin\x1a\x87\x01\n" +
 	"\tOperation\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x14\n" +
@@ -7664,12 +7764,14 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\x05lease\x18\x06 \x01(\x03R\x05lease\x12\x14\n" +
 	"\x05index\x18\a \x01(\x05R\x05index\x12\x1d\n" +
 	"\n" +
-	"in_history\x18\b \x01(\bR\tinHistory\"\xdf\x02\n" +
+	"in_history\x18\b \x01(\bR\tinHistory\"\xba\x03\n" +
 	"\x13TenantContentRecord\x12\x1b\n" +
 	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x124\n" +
 	"\x06leases\x18\x02 \x03(\v2\x1c.kvorum.v1.TenantLeaseRecordR\x06leases\x12(\n" +
 	"\x04keys\x18\x03 \x03(\v2\x14.kvorum.v1.TenantKeyR\x04keys\x12?\n" +
-	"\achanges\x18\x04 \x03(\v2%.kvorum.v1.TenantContentRecord.ChangeR\achanges\x1a\x89\x01\n" +
+	"\achanges\x18\x04 \x03(\v2%.kvorum.v1.TenantContentRecord.ChangeR\achanges\x121\n" +
+	"\aorigins\x18\x05 \x03(\v2\x17.kvorum.v1.TenantOriginR\aorigins\x12&\n" +
+	"\x0ftrimmed_time_ms\x18\x06 \x01(\x03R\rtrimmedTimeMs\x1a\x89\x01\n" +
 	"\x06Change\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x03R\brevision\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x05R\x05index\x12,\n" +
@@ -7769,7 +7871,7 @@ func file_kvorum_v1_record_proto_rawDescGZIP() []byte {
 }
 
 var file_kvorum_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
-var file_kvorum_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 77)
+var file_kvorum_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 78)
 var file_kvorum_v1_record_proto_goTypes = []any{
 	(LeaderRecoveryState)(0),                   // 0: kvorum.v1.LeaderRecoveryState
 	(ConfigResourceType)(0),                    // 1: kvorum.v1.ConfigResourceType
@@ -7838,32 +7940,33 @@ var file_kvorum_v1_record_proto_goTypes = []any{
 	(*TenantRole)(nil),                         // 64: kvorum.v1.TenantRole
 	(*TenantRecord)(nil),                       // 65: kvorum.v1.TenantRecord
 	(*RemoveTenantRecord)(nil),                 // 66: kvorum.v1.RemoveTenantRecord
-	(*TenantRevisionRecord)(nil),               // 67: kvorum.v1.TenantRevisionRecord
-	(*TenantLeaseRecord)(nil),                  // 68: kvorum.v1.TenantLeaseRecord
-	(*TenantCompactionRecord)(nil),             // 69: kvorum.v1.TenantCompactionRecord
-	(*TenantKey)(nil),                          // 70: kvorum.v1.TenantKey
-	(*TenantContentRecord)(nil),                // 71: kvorum.v1.TenantContentRecord
-	(*TenantPurgeRecord)(nil),                  // 72: kvorum.v1.TenantPurgeRecord
-	(*EtcdMemberRecord)(nil),                   // 73: kvorum.v1.EtcdMemberRecord
-	(*TenantOutcome)(nil),                      // 74: kvorum.v1.TenantOutcome
-	nil,                                        // 75: kvorum.v1.StoredError.FactsEntry
-	(*ExpireRequestsRecord_Eviction)(nil),      // 76: kvorum.v1.ExpireRequestsRecord.Eviction
-	(*ClaimsRecord_Grants)(nil),                // 77: kvorum.v1.ClaimsRecord.Grants
-	(*KafkaHistoryRecord_Refusal)(nil),         // 78: kvorum.v1.KafkaHistoryRecord.Refusal
-	(*TopicPolicyRecord_ConfigRule)(nil),       // 79: kvorum.v1.TopicPolicyRecord.ConfigRule
-	(*StalledBrokersRecord_StalledBroker)(nil), // 80: kvorum.v1.StalledBrokersRecord.StalledBroker
-	(*BalanceSettings_Topics)(nil),             // 81: kvorum.v1.BalanceSettings.Topics
-	(*BalanceRecord_Removal)(nil),              // 82: kvorum.v1.BalanceRecord.Removal
-	(*BalanceRecord_Factor)(nil),               // 83: kvorum.v1.BalanceRecord.Factor
-	(*BalanceRecord_Move)(nil),                 // 84: kvorum.v1.BalanceRecord.Move
-	(*TenantBinding_Password)(nil),             // 85: kvorum.v1.TenantBinding.Password
-	(*TenantRole_Permission)(nil),              // 86: kvorum.v1.TenantRole.Permission
-	(*TenantRevisionRecord_Operation)(nil),     // 87: kvorum.v1.TenantRevisionRecord.Operation
-	(*TenantContentRecord_Change)(nil),         // 88: kvorum.v1.TenantContentRecord.Change
-	(*Endpoint)(nil),                           // 89: kvorum.v1.Endpoint
-	(*SupportedFeature)(nil),                   // 90: kvorum.v1.SupportedFeature
-	(*EntryOwner)(nil),                         // 91: kvorum.v1.EntryOwner
-	(*EpochSpan)(nil),                          // 92: kvorum.v1.EpochSpan
+	(*TenantOrigin)(nil),                       // 67: kvorum.v1.TenantOrigin
+	(*TenantRevisionRecord)(nil),               // 68: kvorum.v1.TenantRevisionRecord
+	(*TenantLeaseRecord)(nil),                  // 69: kvorum.v1.TenantLeaseRecord
+	(*TenantCompactionRecord)(nil),             // 70: kvorum.v1.TenantCompactionRecord
+	(*TenantKey)(nil),                          // 71: kvorum.v1.TenantKey
+	(*TenantContentRecord)(nil),                // 72: kvorum.v1.TenantContentRecord
+	(*TenantPurgeRecord)(nil),                  // 73: kvorum.v1.TenantPurgeRecord
+	(*EtcdMemberRecord)(nil),                   // 74: kvorum.v1.EtcdMemberRecord
+	(*TenantOutcome)(nil),                      // 75: kvorum.v1.TenantOutcome
+	nil,                                        // 76: kvorum.v1.StoredError.FactsEntry
+	(*ExpireRequestsRecord_Eviction)(nil),      // 77: kvorum.v1.ExpireRequestsRecord.Eviction
+	(*ClaimsRecord_Grants)(nil),                // 78: kvorum.v1.ClaimsRecord.Grants
+	(*KafkaHistoryRecord_Refusal)(nil),         // 79: kvorum.v1.KafkaHistoryRecord.Refusal
+	(*TopicPolicyRecord_ConfigRule)(nil),       // 80: kvorum.v1.TopicPolicyRecord.ConfigRule
+	(*StalledBrokersRecord_StalledBroker)(nil), // 81: kvorum.v1.StalledBrokersRecord.StalledBroker
+	(*BalanceSettings_Topics)(nil),             // 82: kvorum.v1.BalanceSettings.Topics
+	(*BalanceRecord_Removal)(nil),              // 83: kvorum.v1.BalanceRecord.Removal
+	(*BalanceRecord_Factor)(nil),               // 84: kvorum.v1.BalanceRecord.Factor
+	(*BalanceRecord_Move)(nil),                 // 85: kvorum.v1.BalanceRecord.Move
+	(*TenantBinding_Password)(nil),             // 86: kvorum.v1.TenantBinding.Password
+	(*TenantRole_Permission)(nil),              // 87: kvorum.v1.TenantRole.Permission
+	(*TenantRevisionRecord_Operation)(nil),     // 88: kvorum.v1.TenantRevisionRecord.Operation
+	(*TenantContentRecord_Change)(nil),         // 89: kvorum.v1.TenantContentRecord.Change
+	(*Endpoint)(nil),                           // 90: kvorum.v1.Endpoint
+	(*SupportedFeature)(nil),                   // 91: kvorum.v1.SupportedFeature
+	(*EntryOwner)(nil),                         // 92: kvorum.v1.EntryOwner
+	(*EpochSpan)(nil),                          // 93: kvorum.v1.EpochSpan
 }
 var file_kvorum_v1_record_proto_depIdxs = []int32{
 	14,  // 0: kvorum.v1.MetadataRecord.no_op:type_name -> kvorum.v1.NoOpRecord
@@ -7909,21 +8012,21 @@ var file_kvorum_v1_record_proto_depIdxs = []int32{
 	26,  // 40: kvorum.v1.MetadataRecord.entry_limits:type_name -> kvorum.v1.EntryLimitsRecord
 	65,  // 41: kvorum.v1.MetadataRecord.tenant:type_name -> kvorum.v1.TenantRecord
 	66,  // 42: kvorum.v1.MetadataRecord.remove_tenant:type_name -> kvorum.v1.RemoveTenantRecord
-	67,  // 43: kvorum.v1.MetadataRecord.tenant_revision:type_name -> kvorum.v1.TenantRevisionRecord
-	68,  // 44: kvorum.v1.MetadataRecord.tenant_lease:type_name -> kvorum.v1.TenantLeaseRecord
-	69,  // 45: kvorum.v1.MetadataRecord.tenant_compaction:type_name -> kvorum.v1.TenantCompactionRecord
-	71,  // 46: kvorum.v1.MetadataRecord.tenant_content:type_name -> kvorum.v1.TenantContentRecord
-	72,  // 47: kvorum.v1.MetadataRecord.tenant_purge:type_name -> kvorum.v1.TenantPurgeRecord
-	73,  // 48: kvorum.v1.MetadataRecord.etcd_member:type_name -> kvorum.v1.EtcdMemberRecord
+	68,  // 43: kvorum.v1.MetadataRecord.tenant_revision:type_name -> kvorum.v1.TenantRevisionRecord
+	69,  // 44: kvorum.v1.MetadataRecord.tenant_lease:type_name -> kvorum.v1.TenantLeaseRecord
+	70,  // 45: kvorum.v1.MetadataRecord.tenant_compaction:type_name -> kvorum.v1.TenantCompactionRecord
+	72,  // 46: kvorum.v1.MetadataRecord.tenant_content:type_name -> kvorum.v1.TenantContentRecord
+	73,  // 47: kvorum.v1.MetadataRecord.tenant_purge:type_name -> kvorum.v1.TenantPurgeRecord
+	74,  // 48: kvorum.v1.MetadataRecord.etcd_member:type_name -> kvorum.v1.EtcdMemberRecord
 	12,  // 49: kvorum.v1.RecordBatchPayload.records:type_name -> kvorum.v1.MetadataRecord
 	12,  // 50: kvorum.v1.RecordBatchPayload.private_records:type_name -> kvorum.v1.MetadataRecord
-	89,  // 51: kvorum.v1.RegisterBrokerRecord.endpoints:type_name -> kvorum.v1.Endpoint
-	90,  // 52: kvorum.v1.RegisterBrokerRecord.features:type_name -> kvorum.v1.SupportedFeature
+	90,  // 51: kvorum.v1.RegisterBrokerRecord.endpoints:type_name -> kvorum.v1.Endpoint
+	91,  // 52: kvorum.v1.RegisterBrokerRecord.features:type_name -> kvorum.v1.SupportedFeature
 	15,  // 53: kvorum.v1.RegisterBrokerRecord.cordoned_log_dirs:type_name -> kvorum.v1.LogDirList
 	15,  // 54: kvorum.v1.BrokerRegistrationChangeRecord.cordoned_log_dirs:type_name -> kvorum.v1.LogDirList
 	0,   // 55: kvorum.v1.PartitionRecord.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
 	0,   // 56: kvorum.v1.PartitionChangeRecord.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
-	91,  // 57: kvorum.v1.EntryRecord.owner:type_name -> kvorum.v1.EntryOwner
+	92,  // 57: kvorum.v1.EntryRecord.owner:type_name -> kvorum.v1.EntryOwner
 	10,  // 58: kvorum.v1.EntryLimitsRecord.scope:type_name -> kvorum.v1.EntryLimitsRecord.Scope
 	1,   // 59: kvorum.v1.ConfigRecord.resource_type:type_name -> kvorum.v1.ConfigResourceType
 	1,   // 60: kvorum.v1.RemoveConfigRecord.resource_type:type_name -> kvorum.v1.ConfigResourceType
@@ -7937,41 +8040,43 @@ var file_kvorum_v1_record_proto_depIdxs = []int32{
 	32,  // 68: kvorum.v1.AccessControlEntryRecord.binding:type_name -> kvorum.v1.AclBinding
 	7,   // 69: kvorum.v1.UserScramCredentialRecord.mechanism:type_name -> kvorum.v1.ScramMechanism
 	7,   // 70: kvorum.v1.RemoveUserScramCredentialRecord.mechanism:type_name -> kvorum.v1.ScramMechanism
-	75,  // 71: kvorum.v1.StoredError.facts:type_name -> kvorum.v1.StoredError.FactsEntry
-	76,  // 72: kvorum.v1.ExpireRequestsRecord.evictions:type_name -> kvorum.v1.ExpireRequestsRecord.Eviction
-	74,  // 73: kvorum.v1.WriteReasonRecord.outcome:type_name -> kvorum.v1.TenantOutcome
-	77,  // 74: kvorum.v1.ClaimsRecord.grants:type_name -> kvorum.v1.ClaimsRecord.Grants
+	76,  // 71: kvorum.v1.StoredError.facts:type_name -> kvorum.v1.StoredError.FactsEntry
+	77,  // 72: kvorum.v1.ExpireRequestsRecord.evictions:type_name -> kvorum.v1.ExpireRequestsRecord.Eviction
+	75,  // 73: kvorum.v1.WriteReasonRecord.outcome:type_name -> kvorum.v1.TenantOutcome
+	78,  // 74: kvorum.v1.ClaimsRecord.grants:type_name -> kvorum.v1.ClaimsRecord.Grants
 	54,  // 75: kvorum.v1.KafkaClusterRecord.kraft_voters:type_name -> kvorum.v1.KafkaVoter
-	92,  // 76: kvorum.v1.KafkaHistoryRecord.epochs:type_name -> kvorum.v1.EpochSpan
-	78,  // 77: kvorum.v1.KafkaHistoryRecord.refusals:type_name -> kvorum.v1.KafkaHistoryRecord.Refusal
+	93,  // 76: kvorum.v1.KafkaHistoryRecord.epochs:type_name -> kvorum.v1.EpochSpan
+	79,  // 77: kvorum.v1.KafkaHistoryRecord.refusals:type_name -> kvorum.v1.KafkaHistoryRecord.Refusal
 	54,  // 78: kvorum.v1.KafkaQuorumRecord.voters:type_name -> kvorum.v1.KafkaVoter
-	79,  // 79: kvorum.v1.TopicPolicyRecord.configs:type_name -> kvorum.v1.TopicPolicyRecord.ConfigRule
-	80,  // 80: kvorum.v1.StalledBrokersRecord.brokers:type_name -> kvorum.v1.StalledBrokersRecord.StalledBroker
-	81,  // 81: kvorum.v1.BalanceSettings.excluded_topics:type_name -> kvorum.v1.BalanceSettings.Topics
+	80,  // 79: kvorum.v1.TopicPolicyRecord.configs:type_name -> kvorum.v1.TopicPolicyRecord.ConfigRule
+	81,  // 80: kvorum.v1.StalledBrokersRecord.brokers:type_name -> kvorum.v1.StalledBrokersRecord.StalledBroker
+	82,  // 81: kvorum.v1.BalanceSettings.excluded_topics:type_name -> kvorum.v1.BalanceSettings.Topics
 	11,  // 82: kvorum.v1.BalanceOutcome.result:type_name -> kvorum.v1.BalanceOutcome.Result
 	60,  // 83: kvorum.v1.BalanceRecord.settings:type_name -> kvorum.v1.BalanceSettings
-	82,  // 84: kvorum.v1.BalanceRecord.removals:type_name -> kvorum.v1.BalanceRecord.Removal
-	83,  // 85: kvorum.v1.BalanceRecord.factors:type_name -> kvorum.v1.BalanceRecord.Factor
+	83,  // 84: kvorum.v1.BalanceRecord.removals:type_name -> kvorum.v1.BalanceRecord.Removal
+	84,  // 85: kvorum.v1.BalanceRecord.factors:type_name -> kvorum.v1.BalanceRecord.Factor
 	59,  // 86: kvorum.v1.BalanceRecord.rebalance:type_name -> kvorum.v1.BalanceConsent
-	84,  // 87: kvorum.v1.BalanceRecord.moves:type_name -> kvorum.v1.BalanceRecord.Move
+	85,  // 87: kvorum.v1.BalanceRecord.moves:type_name -> kvorum.v1.BalanceRecord.Move
 	61,  // 88: kvorum.v1.BalanceRecord.outcome:type_name -> kvorum.v1.BalanceOutcome
-	85,  // 89: kvorum.v1.TenantBinding.password:type_name -> kvorum.v1.TenantBinding.Password
-	86,  // 90: kvorum.v1.TenantRole.permissions:type_name -> kvorum.v1.TenantRole.Permission
+	86,  // 89: kvorum.v1.TenantBinding.password:type_name -> kvorum.v1.TenantBinding.Password
+	87,  // 90: kvorum.v1.TenantRole.permissions:type_name -> kvorum.v1.TenantRole.Permission
 	8,   // 91: kvorum.v1.TenantRecord.state:type_name -> kvorum.v1.TenantState
 	63,  // 92: kvorum.v1.TenantRecord.bindings:type_name -> kvorum.v1.TenantBinding
 	64,  // 93: kvorum.v1.TenantRecord.roles:type_name -> kvorum.v1.TenantRole
-	87,  // 94: kvorum.v1.TenantRevisionRecord.operations:type_name -> kvorum.v1.TenantRevisionRecord.Operation
-	68,  // 95: kvorum.v1.TenantContentRecord.leases:type_name -> kvorum.v1.TenantLeaseRecord
-	70,  // 96: kvorum.v1.TenantContentRecord.keys:type_name -> kvorum.v1.TenantKey
-	88,  // 97: kvorum.v1.TenantContentRecord.changes:type_name -> kvorum.v1.TenantContentRecord.Change
-	59,  // 98: kvorum.v1.BalanceRecord.Removal.consent:type_name -> kvorum.v1.BalanceConsent
-	59,  // 99: kvorum.v1.BalanceRecord.Factor.consent:type_name -> kvorum.v1.BalanceConsent
-	70,  // 100: kvorum.v1.TenantContentRecord.Change.before:type_name -> kvorum.v1.TenantKey
-	101, // [101:101] is the sub-list for method output_type
-	101, // [101:101] is the sub-list for method input_type
-	101, // [101:101] is the sub-list for extension type_name
-	101, // [101:101] is the sub-list for extension extendee
-	0,   // [0:101] is the sub-list for field type_name
+	88,  // 94: kvorum.v1.TenantRevisionRecord.operations:type_name -> kvorum.v1.TenantRevisionRecord.Operation
+	67,  // 95: kvorum.v1.TenantRevisionRecord.origin:type_name -> kvorum.v1.TenantOrigin
+	69,  // 96: kvorum.v1.TenantContentRecord.leases:type_name -> kvorum.v1.TenantLeaseRecord
+	71,  // 97: kvorum.v1.TenantContentRecord.keys:type_name -> kvorum.v1.TenantKey
+	89,  // 98: kvorum.v1.TenantContentRecord.changes:type_name -> kvorum.v1.TenantContentRecord.Change
+	67,  // 99: kvorum.v1.TenantContentRecord.origins:type_name -> kvorum.v1.TenantOrigin
+	59,  // 100: kvorum.v1.BalanceRecord.Removal.consent:type_name -> kvorum.v1.BalanceConsent
+	59,  // 101: kvorum.v1.BalanceRecord.Factor.consent:type_name -> kvorum.v1.BalanceConsent
+	71,  // 102: kvorum.v1.TenantContentRecord.Change.before:type_name -> kvorum.v1.TenantKey
+	103, // [103:103] is the sub-list for method output_type
+	103, // [103:103] is the sub-list for method input_type
+	103, // [103:103] is the sub-list for extension type_name
+	103, // [103:103] is the sub-list for extension extendee
+	0,   // [0:103] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_record_proto_init() }
@@ -8035,15 +8140,15 @@ func file_kvorum_v1_record_proto_init() {
 	file_kvorum_v1_record_proto_msgTypes[17].OneofWrappers = []any{}
 	file_kvorum_v1_record_proto_msgTypes[39].OneofWrappers = []any{}
 	file_kvorum_v1_record_proto_msgTypes[48].OneofWrappers = []any{}
-	file_kvorum_v1_record_proto_msgTypes[61].OneofWrappers = []any{}
-	file_kvorum_v1_record_proto_msgTypes[67].OneofWrappers = []any{}
+	file_kvorum_v1_record_proto_msgTypes[62].OneofWrappers = []any{}
+	file_kvorum_v1_record_proto_msgTypes[68].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_record_proto_rawDesc), len(file_kvorum_v1_record_proto_rawDesc)),
 			NumEnums:      12,
-			NumMessages:   77,
+			NumMessages:   78,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

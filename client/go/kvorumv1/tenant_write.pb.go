@@ -492,6 +492,7 @@ type TenantWrite struct {
 	Command         isTenantWrite_Command `protobuf_oneof:"command"`
 	PasswordVersion uint64                `protobuf:"fixed64,9,opt,name=password_version,json=passwordVersion,proto3" json:"password_version,omitempty"` // of the password behind the call's token; 0 without a token
 	Reads           *TenantReads          `protobuf:"bytes,10,opt,name=reads,proto3" json:"reads,omitempty"`                                             // if absent, a transaction needs the permission to read all keys
+	Address         string                `protobuf:"bytes,11,opt,name=address,proto3" json:"address,omitempty"`                                         // of the client, without the port
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -613,6 +614,13 @@ func (x *TenantWrite) GetReads() *TenantReads {
 		return x.Reads
 	}
 	return nil
+}
+
+func (x *TenantWrite) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
 }
 
 type isTenantWrite_Command interface {
@@ -1311,7 +1319,7 @@ const file_kvorum_v1_tenant_write_proto_rawDesc = "" +
 	"\x06ranges\x18\x01 \x03(\v2\x1c.kvorum.v1.TenantReads.RangeR\x06ranges\x1a6\n" +
 	"\x05Range\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1b\n" +
-	"\trange_end\x18\x02 \x01(\fR\brangeEnd\"\xe0\x03\n" +
+	"\trange_end\x18\x02 \x01(\fR\brangeEnd\"\xfa\x03\n" +
 	"\vTenantWrite\x12\x1b\n" +
 	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12@\n" +
@@ -1323,7 +1331,8 @@ const file_kvorum_v1_tenant_write_proto_rawDesc = "" +
 	"\x04auth\x18\b \x01(\v2\x1b.kvorum.v1.TenantAuthChangeH\x00R\x04auth\x12)\n" +
 	"\x10password_version\x18\t \x01(\x06R\x0fpasswordVersion\x12,\n" +
 	"\x05reads\x18\n" +
-	" \x01(\v2\x16.kvorum.v1.TenantReadsR\x05readsB\t\n" +
+	" \x01(\v2\x16.kvorum.v1.TenantReadsR\x05reads\x12\x18\n" +
+	"\aaddress\x18\v \x01(\tR\aaddressB\t\n" +
 	"\acommand\"u\n" +
 	"\x11TenantWriteResult\x12,\n" +
 	"\x05error\x18\x01 \x01(\x0e2\x16.kvorum.v1.TenantErrorR\x05error\x122\n" +

@@ -96,6 +96,7 @@ class TransactionPlanner {
  private:
   // A generous bound on what an operation adds to a record beyond its keys and its value.
   static constexpr size_t kOperationBytes = 48;
+  static constexpr size_t kHeadBytes = 512;  // for its other fields, which include the caller
   // Further deleted keys are credited only with their overhead, which needs no walk.
   static constexpr size_t kMaxMeasuredKeys = 2'000;
   static constexpr size_t kBytesPerComparedKey = 1 << 10;
@@ -248,7 +249,7 @@ class TransactionPlanner {
   size_t compared_keys_ = 0;
   size_t measured_keys_ = 0;
   size_t change_count_ = 0;
-  size_t record_bytes_ = kOperationBytes;
+  size_t record_bytes_ = kHeadBytes;
   int64_t growth_ = 0;
   std::set<std::string_view> put_keys_;
   RankSet deleted_;

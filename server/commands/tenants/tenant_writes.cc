@@ -86,6 +86,18 @@ void CompleteRevision(const Tenant& tenant, size_t change_count, int32_t slice,
   decision.work += (record.remaining() > 0 ? slice : record.change_count()) * kWorkOfChange;
 }
 
+void AddOrigin(const MetadataImage& image, int64_t wall_ms, std::string_view user,
+               std::string_view address, v1::MetadataRecord& record) {
+  if (record.tenant_revision().change_count() == 0 ||
+      image.features().metadata_level() < kTenantIsolationLevel) {
+    return;
+  }
+  v1::TenantOrigin& origin = *record.mutable_tenant_revision()->mutable_origin();
+  origin.set_time_ms(wall_ms);
+  origin.mutable_user()->assign(user);
+  origin.mutable_address()->assign(address);
+}
+
 WriteDecision DecideLeaseEnd(const Tenant& tenant, LeaseId id, int32_t slice) {
   const Lease* lease = tenant.keyspace.leases().Find(id);
   if (lease == nullptr) {

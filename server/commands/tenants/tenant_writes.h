@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
 
 #include "kvorum/v1/record.pb.h"
 #include "kvorum/v1/tenant_write.pb.h"
@@ -55,6 +56,10 @@ WriteDecision DecideLeaseEnd(const Tenant& tenant, LeaseId id, int32_t slice);
 // `slice`. Adds the work of applying it.
 void CompleteRevision(const Tenant& tenant, size_t change_count, int32_t slice,
                       WriteDecision& decision);
+
+// Gives `record` its time and caller, if it starts a revision and the level of `image` stores them.
+void AddOrigin(const MetadataImage& image, int64_t wall_ms, std::string_view user,
+               std::string_view address, v1::MetadataRecord& record);
 
 // Returns why a read of `revision` is refused, or no error. 0 is the current revision.
 v1::TenantError CheckRevision(const Keyspace& keyspace, Revision revision);

@@ -108,6 +108,7 @@ void TenantLeases::HandleTimer(Now now, const std::function<void(TenantId)>& on_
       expiries_.Set(*due, now.now + kExpiryPause);
     } else if (auto end = tenants::DecideLeaseEnd(*tenant, due->second, slice); end.has_record()) {
       budget -= end.work;
+      tenants::AddOrigin(*plan_.latest(), now.wall_ms, /*user=*/"", /*address=*/"", end.record);
       plan_.AppendBatch(now, {std::move(end.record)});
       on_written(due->first);
     }

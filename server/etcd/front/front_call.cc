@@ -249,6 +249,7 @@ absl::Status FrontCall::Write(v1::TenantWrite write,
   KVORUM_RETURN_IF_ERROR(context_.access.Check(grant_, /*writes=*/true));
   write.set_tenant_id(grant_.tenant.value());
   write.set_principal(grant_.principal);
+  write.set_address(grant_.address);
   write.set_password_version(grant_.password_version);
   // The node loop may be the last to hold this flag, so it must not own the call.
   write_cancelled_ = std::make_shared<OneWayFlag>();

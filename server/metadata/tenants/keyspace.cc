@@ -24,9 +24,9 @@ bool IsLandmark(const Change& change) {
 }  // namespace
 
 uint64_t Keyspace::Hash() const {
-  return HashNumbers({content_hash_, history_hash_, static_cast<uint64_t>(revision_.value()),
-                      static_cast<uint64_t>(compacted_.value()),
-                      static_cast<uint64_t>(trimmed_.value())});
+  return HashNumbers(
+      {content_hash_, history_hash_ + origins_.Hash(), static_cast<uint64_t>(revision_.value()),
+       static_cast<uint64_t>(compacted_.value()), static_cast<uint64_t>(trimmed_.value())});
 }
 
 Revision Keyspace::oldest_retained() const {
@@ -79,6 +79,9 @@ void Keyspace::Apply(const v1::TenantRevisionRecord& record, int32_t remaining,
                    revision_ == Revision(record.revision()),
                "a record of revision {} with {} changes gives revision {} with {}",
                record.revision(), record.change_count(), revision_, progress.changes);
+  if (record.has_origin()) {
+    origins_.Add(revision_, record.origin());
+  }
 }
 
 // Overlapping deletions count some keys twice here, but a slice never exceeds `slice` changes.
@@ -171,6 +174,7 @@ void Keyspace::Grant(const v1::TenantLeaseRecord& record, Offset offset) {
 }
 
 void Keyspace::Load(const v1::TenantContentRecord& record, Offset offset) {
+  origins_.Load(record);
   for (const v1::TenantLeaseRecord& lease : record.leases()) {
     if (!leases_.Contains(LeaseId(lease.lease_id()))) {
       Grant(lease, offset);
@@ -211,6 +215,7 @@ void Keyspace::SetChange(Place place, Change change) {
 
 void Keyspace::DropOldestChange() {
   const auto& [place, change] = changes_.front();
+  origins_.DropThrough(place.revision);
   CountChange(place, change, -1);
   if (IsLandmark(change)) {
     landmarks_.Erase(std::pair(change.before.key(), place));
@@ -258,6 +263,7 @@ void Keyspace::Purge(int32_t count) {
 void Keyspace::DropHistory() {
   changes_ = {};
   landmarks_ = {};
+  origins_ = {};
   history_bytes_ = 0;
   history_hash_ = 0;
   compacted_ = revision_;

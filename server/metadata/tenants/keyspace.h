@@ -9,6 +9,7 @@
 #include "server/base/ids.h"
 #include "server/base/persistent_map.h"
 #include "server/metadata/tenants/key_version.h"
+#include "server/metadata/tenants/origins.h"
 
 namespace kvorum::tenants {
 
@@ -63,6 +64,7 @@ class Keyspace {
   // The versions that some of those changes have ended, by key and by the place of the change.
   // These are all deletions and every 16th overwrite of a key.
   const Landmarks& landmarks() const { return landmarks_; }
+  const Origins& origins() const { return origins_; }
 
   Revision revision() const { return revision_; }
   Revision compacted() const { return compacted_; }
@@ -71,7 +73,7 @@ class Keyspace {
   // no changes of the revision trimmed(), so the state before that is then unknown.
   Revision oldest_retained() const;
   int64_t bytes() const { return bytes_; }
-  int64_t history_bytes() const { return history_bytes_; }
+  int64_t history_bytes() const { return history_bytes_ + origins_.bytes(); }
   bool empty() const { return keys_.empty() && leases_.empty() && changes_.empty(); }
   bool is_trimming() const { return !changes_.empty() && changes_.front().key.revision < trimmed_; }
   uint64_t Hash() const;
@@ -97,6 +99,7 @@ class Keyspace {
   void Purge(int32_t count);
   // Forgets all changes in O(1), and refuses reads of earlier revisions.
   void DropHistory();
+  void DropOrigins() { origins_ = {}; }
 
  private:
   void Put(const v1::TenantRevisionRecord::Operation& put, Place place, const Keyspace* twin);
@@ -116,6 +119,7 @@ class Keyspace {
   Leases leases_;
   Changes changes_;
   Landmarks landmarks_;
+  Origins origins_;
   Revision revision_{1};
   Revision compacted_{-1};
   Revision trimmed_{-1};

@@ -1,5 +1,5 @@
-// Turns the tenants into records: each tenant's settings, leases, keys, changes and open revision,
-// in that order.
+// Turns the tenants into records: each tenant's settings, leases, keys, changes, origins and open
+// revision, in that order.
 
 #include <cstdint>
 #include <memory>
@@ -16,6 +16,7 @@ struct TenantsCursor::State {
   static constexpr int64_t kItemBytes = 32;
 
   bool FillContent(v1::TenantContentRecord& record);
+  bool FillOrigins(v1::TenantContentRecord& record);
   int64_t Write(const tenants::KeyVersion& version, v1::TenantKey& record) const;
 
   decltype(TenantsImage::by_id)::const_iterator next_tenant;
@@ -24,6 +25,8 @@ struct TenantsCursor::State {
   tenants::Keyspace::Leases::const_iterator next_lease = {};
   tenants::Keyspace::Keys::const_iterator next_key = {};
   tenants::Place changes_end = {};  // the changes from here on are written
+  tenants::Origins::Map::const_iterator next_origin = {};
+  bool owes_trimmed_time = false;
 };
 
 int64_t TenantsCursor::State::Write(const tenants::KeyVersion& version,
@@ -64,7 +67,22 @@ bool TenantsCursor::State::FillContent(v1::TenantContentRecord& record) {
       bytes += Write(change.before, *out.mutable_before());
     }
   }
-  return bytes > 0;
+  return bytes > 0 || FillOrigins(record);
+}
+
+bool TenantsCursor::State::FillOrigins(v1::TenantContentRecord& record) {
+  const tenants::Origins& origins = tenant->keyspace.origins();
+  if (std::exchange(owes_trimmed_time, false)) {
+    record.set_trimmed_time_ms(origins.trimmed_time_ms());
+  }
+  for (int64_t bytes = 0; bytes < kRecordBytes && next_origin != origins.by_revision().end();
+       ++next_origin) {
+    v1::TenantOrigin& origin = *record.add_origins();
+    next_origin->value.ToRecord(origin);
+    origin.set_revision(next_origin->key.value());
+    bytes += next_origin->value.charged_bytes();
+  }
+  return record.trimmed_time_ms() != 0 || !record.origins().empty();
 }
 
 TenantsCursor::TenantsCursor(const TenantsImage& image)
@@ -100,6 +118,8 @@ bool TenantsCursor::Next(v1::MetadataRecord& record) {
     state.next_lease = state.tenant->keyspace.leases().begin();
     state.next_key = state.tenant->keyspace.keys().begin();
     state.changes_end = tenants::Place::After(state.tenant->keyspace.revision());
+    state.next_origin = state.tenant->keyspace.origins().by_revision().begin();
+    state.owes_trimmed_time = true;
     *record.mutable_tenant() = state.tenant->ToRecord();
     return true;
   }

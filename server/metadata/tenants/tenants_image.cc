@@ -98,6 +98,23 @@ bool TenantsImage::HasUnfinishedSlices() const {
   return false;
 }
 
+bool TenantsImage::HasOrigins() const {
+  for (const auto& [id, tenant] : by_id) {
+    if (!tenant->keyspace.origins().empty()) {
+      return true;
+    }
+  }
+  return false;
+}
+
+void TenantsImage::DropOrigins() {
+  const auto before = by_id;
+  for (const auto& entry : before) {
+    ChangeTenant(entry.key, Offset(0),
+                 [](Tenant& tenant) { ClosedKeyspace(tenant).DropOrigins(); });
+  }
+}
+
 void TenantsImage::Index(const v1::TenantRecord& settings, bool is_added) {
   if (settings.state() == v1::TENANT_STATE_DELETING) {
     return;
@@ -149,6 +166,9 @@ void TenantsImage::Replay(const v1::TenantRecord& record, Offset offset) {
     if (record.state() != v1::TENANT_STATE_SERVING ||
         tenants::Revision(record.revision()) != tenant.keyspace.revision()) {
       tenant.open.reset();
+    }
+    if (record.state() != v1::TENANT_STATE_SERVING) {
+      tenant.keyspace.DropOrigins();  // no earlier time describes the content of an import
     }
     tenant.keyspace.Advance(tenants::Revision(record.revision()),
                             tenants::Revision(record.compacted()),

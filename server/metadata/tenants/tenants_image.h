@@ -79,6 +79,9 @@ struct TenantsImage {
   TenantsImage WithoutHistory() const;
   // Returns true while a large revision is being applied or trimmed.
   bool HasUnfinishedSlices() const;
+  bool HasOrigins() const;
+  // Forgets the times and callers of all revisions, to replay a downgrade below level 12.
+  void DropOrigins();
 
   void Replay(const v1::TenantRecord& record, Offset offset);
   void Replay(const v1::RemoveTenantRecord& record, Offset offset);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/base/check.h"
+#include "server/metadata/metadata_level.h"
 
 namespace kvorum::sim {
 namespace {
@@ -21,7 +22,11 @@ bool MayLackRoom(const World& world) {
 
 int64_t TenantTimeline::HistoryBytes(int64_t revision) const {
   constexpr int64_t kBytesPerChange = 80;
+  constexpr int64_t kBytesPerOrigin = 80;
   int64_t bytes = 0;
+  for (auto at = origins.lower_bound(revision); at != origins.end(); ++at) {
+    bytes += kBytesPerOrigin + std::ssize(at->second.user()) + std::ssize(at->second.address());
+  }
   for (auto at = events.lower_bound(revision); at != events.end(); ++at) {
     for (const mvccpb::Event& event : at->second) {
       bytes += kBytesPerChange + ChargedBytes(event.prev_kv());
@@ -64,6 +69,11 @@ std::map<uint64_t, PlainTenant> TenantModel::StatesAt(Offset end) const {
 }
 
 void TenantModel::Take(const GhostBatch& batch) {
+  if (batch.image->features().metadata_level() < kTenantIsolationLevel) {
+    for (auto& [id, tenant] : tenants_) {
+      tenant.origins.clear();
+    }
+  }
   for (const v1::MetadataRecord& record : batch.records) {
     if (record.has_tenant()) {
       TakeSettings(batch, record.tenant());
@@ -209,6 +219,11 @@ void TenantModel::CompleteRevision(const GhostBatch& first, const GhostBatch& la
     state.revision = next.revision();
     state.keys = std::make_shared<const PlainKeys>(next.keys());
     tenant.events[state.revision] = next.events();
+    if (first.image->features().metadata_level() >= kTenantIsolationLevel) {
+      KVORUM_CHECK(record.has_origin() && record.origin().user().empty() != HasWriteTag(first),
+                   "invariant 61 TenantHistory: the revision {} lacks its caller", state.revision);
+      tenant.origins[state.revision] = record.origin();
+    }
     NoteRevision(tenant);
   }
 }

@@ -42,6 +42,7 @@ struct TenantTimeline {
   std::vector<PlainTenant> states;
   std::map<int64_t, std::shared_ptr<const PlainKeys>> keys;  // by revision
   std::map<int64_t, std::vector<mvccpb::Event>> events;      // by revision
+  std::map<int64_t, v1::TenantOrigin> origins;               // by revision
   std::set<int64_t> jumps;                                   // the revisions at which they ended
   // The batch that has opened a revision which is not complete, and the state that it found.
   std::optional<std::pair<GhostBatch, PlainTenant>> opening;

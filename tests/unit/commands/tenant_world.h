@@ -51,7 +51,10 @@ class TenantWorld : public ::testing::Test {
   v1::TenantError BeginWrite(v1::TenantWrite write) {
     write.set_tenant_id(tenant().id().value());
     write.set_principal("User:app");
-    const WriteDecision decision = DecideWrite(world_.image(), 0, rules_, write);
+    WriteDecision decision = DecideWrite(world_.image(), 0, rules_, write);
+    if (wall_ms_ != 0) {
+      AddOrigin(world_.image(), wall_ms_, write.principal(), "10.0.0.1", decision.record);
+    }
     if (decision.has_record()) {
       world_.Apply({decision.record});
     }
@@ -126,6 +129,7 @@ class TenantWorld : public ::testing::Test {
 
   World world_;
   WriteRules rules_;
+  int64_t wall_ms_ = 0;  // of the next writes; 0 gives them no origin
 };
 
 }  // namespace kvorum::tenants
