@@ -375,7 +375,7 @@ void ActiveController::DescribeDuties(Now now, const MetadataImage& image,
                                       v1::DataPlaneStatus& status) const {
   shards_.Describe(now.now, image, status);
   status.set_lock_wait_ms(sessions_.RemainingLockWait(now.now) / std::chrono::milliseconds(1));
-  tenants_->Describe(image, status);
+  tenants_->Describe(now, image, status);
 }
 
 TimePoint ActiveController::NextDeadline() const {

@@ -37,7 +37,7 @@ bool NeedsTenantIsolationLevel(const v1::MetadataRecord& record) {
     case v1::MetadataRecord::kTenantCompaction:
       return record.tenant_compaction().max_drops() > 0;
     case v1::MetadataRecord::kTenant:
-      return tenants::HasOwnAccess(record.tenant());
+      return tenants::HasOwnAccess(record.tenant()) || record.tenant().has_keep_history_ms();
     case v1::MetadataRecord::kEtcdMember:
       return record.etcd_member().has_port_offset();
     default:
@@ -56,7 +56,7 @@ int32_t LevelOfConfigs(const ConfigsImage& configs) {
 
 int32_t LevelOfTenants(const TenantsImage& all) {
   for (const auto& [id, tenant] : all.by_id) {
-    if (tenants::HasOwnAccess(*tenant->settings)) {
+    if (tenants::HasOwnAccess(*tenant->settings) || tenant->settings->has_keep_history_ms()) {
       return kTenantIsolationLevel;
     }
   }

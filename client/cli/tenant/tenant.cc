@@ -79,7 +79,8 @@ ExitCode RunTenantCreate(const CommandContext& context, const TenantArgs& args) 
     }
   }
   const auto answer = context.client->CreateTenant(WithTenantOptions(context, request));
-  if (answer.ok() && needs_new_leader && !answer->tenant().has_port()) {
+  if (answer.ok() && (needs_new_leader || args.limits.has_keep_history_ms()) &&
+      !answer->tenant().has_port()) {
     return context.Refuse(kOldControllersText, ExitCode::kFailed);
   }
   // The reason is the same if the principal or the port belongs to another tenant.
@@ -105,14 +106,16 @@ ExitCode RunTenantAlter(const CommandContext& context, const TenantArgs& args) {
   }
   const bool sets_port = port.value->ByteSizeLong() > 0;
   if (args.limits.ByteSizeLong() == 0 && !sets_port) {
-    return context.Refuse("give --max-bytes, --max-history-bytes, --max-leases or --port");
+    return context.Refuse(
+        "give --max-bytes, --max-history-bytes, --max-leases, --keep-history or --port");
   }
   v1::AlterTenantRequest request;
   request.set_name(args.name);
   *request.mutable_limits() = args.limits;
   *request.mutable_port() = *port.value;
   const auto answer = context.client->AlterTenant(WithTenantOptions(context, request));
-  if (answer.ok() && sets_port && !answer->tenant().has_port()) {
+  if (answer.ok() && (sets_port || args.limits.has_keep_history_ms()) &&
+      !answer->tenant().has_port()) {
     return context.Refuse(kOldControllersText, ExitCode::kFailed);
   }
   const bool sets_limits = args.limits.ByteSizeLong() > 0;
@@ -249,6 +252,19 @@ void AddTenantLimitOptions(CLI::App& command, const SharedTenantArgs& args, bool
       "Compact the history automatically above this size", "--max-bytes");
   add("--max-leases", ParseWhole, &v1::TenantLimits::set_max_leases, "Limit the number of leases",
       "100000");
+  const auto read_keep = [args](const std::string& text) {
+    const Reading<int64_t> ms = ParseMillis(text, /*may_lack_unit=*/text == "0");
+    if (ms.value.value_or(-1) < 0) {
+      throw CLI::ValidationError("--keep-history", Format("{} is not a time such as 1h", text));
+    }
+    args->limits.set_keep_history_ms(*ms.value);
+  };
+  command
+      .add_option_function<std::string>(
+          "--keep-history", read_keep,
+          std::string("Keep compacted revisions of this age for the operator, or 0 for none") +
+              (has_defaults ? " (default: 1h)" : ""))
+      ->type_name("TIME");
 }
 
 }  // namespace

@@ -127,7 +127,10 @@ void PrintTenantDetails(std::ostream& out, const v1::TenantInfo& tenant) {
   line("compacted:", CountText(tenant.compacted_revision()));
   line("keys:", CountText(tenant.key_count()));
   line("size:", use(tenant.bytes(), limits.max_bytes()));
-  line("history:", use(tenant.history_bytes(), limits.max_history_bytes()));
+  line(
+      "history:",
+      use(tenant.history_bytes(), limits.max_history_bytes()) +
+          (limits.keep_history_ms() == 0 ? "" : ", kept for " + AgeText(limits.keep_history_ms())));
   line("leases:", fmt::format("{} of {}", tenant.lease_count(), limits.max_leases()));
   Table table({"PRINCIPAL", "ACCESS", "PASSWORD"});
   for (const v1::TenantInfo::Binding& binding : tenant.bindings()) {

@@ -18,6 +18,15 @@ std::string TenantLimitFix(const std::string& name) {
       name);
 }
 
+void AddShortHistory(const std::string& name, v1::HealthReport& report) {
+  AddProblem(Kind::kTenantHistoryShort, Severity::kWarning,
+             fmt::format("Tenant {} writes so much that its history holds less than five minutes. "
+                         "Paged lists and slow watches can fail as compacted.",
+                         name),
+             fmt::format("Run `kvorumctl tenant alter {} --max-history-bytes SIZE`.", name),
+             report);
+}
+
 void AddTenantProblem(const TenantProblem& problem, v1::HealthReport& report) {
   const std::string& name = problem.name();
   switch (problem.cause()) {
@@ -60,6 +69,9 @@ void AddTenantProblem(const TenantProblem& problem, v1::HealthReport& report) {
                              "missing uses it.",
                              name),
                  fmt::format("Run `kvorumctl tenant alter {} --port NUMBER`.", name), report);
+      break;
+    case TenantProblem::CAUSE_HISTORY:
+      AddShortHistory(name, report);
       break;
     default:  // from a newer release
       break;

@@ -5394,6 +5394,7 @@ type TenantRecord struct {
 	RequiresCertificate bool          `protobuf:"varint,19,opt,name=requires_certificate,json=requiresCertificate,proto3" json:"requires_certificate,omitempty"` // its port refuses connections without one
 	Roles               []*TenantRole `protobuf:"bytes,20,rep,name=roles,proto3" json:"roles,omitempty"`                                                         // sorted by name
 	AuthChanges         int64         `protobuf:"varint,21,opt,name=auth_changes,json=authChanges,proto3" json:"auth_changes,omitempty"`                         // counts the changes through etcd's Auth service
+	KeepHistoryMs       *int64        `protobuf:"varint,22,opt,name=keep_history_ms,json=keepHistoryMs,proto3,oneof" json:"keep_history_ms,omitempty"`           // see TenantLimits; absent for the default
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -5571,6 +5572,13 @@ func (x *TenantRecord) GetRoles() []*TenantRole {
 func (x *TenantRecord) GetAuthChanges() int64 {
 	if x != nil {
 		return x.AuthChanges
+	}
+	return 0
+}
+
+func (x *TenantRecord) GetKeepHistoryMs() int64 {
+	if x != nil && x.KeepHistoryMs != nil {
+		return *x.KeepHistoryMs
 	}
 	return 0
 }
@@ -7692,7 +7700,7 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1b\n" +
 	"\trange_end\x18\x02 \x01(\fR\brangeEnd\x12\x14\n" +
 	"\x05reads\x18\x03 \x01(\bR\x05reads\x12\x16\n" +
-	"\x06writes\x18\x04 \x01(\bR\x06writes\"\xc1\x05\n" +
+	"\x06writes\x18\x04 \x01(\bR\x06writes\"\x82\x06\n" +
 	"\fTenantRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
@@ -7718,7 +7726,9 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\tclient_ca\x18\x12 \x01(\tR\bclientCa\x121\n" +
 	"\x14requires_certificate\x18\x13 \x01(\bR\x13requiresCertificate\x12+\n" +
 	"\x05roles\x18\x14 \x03(\v2\x15.kvorum.v1.TenantRoleR\x05roles\x12!\n" +
-	"\fauth_changes\x18\x15 \x01(\x03R\vauthChanges\"E\n" +
+	"\fauth_changes\x18\x15 \x01(\x03R\vauthChanges\x12+\n" +
+	"\x0fkeep_history_ms\x18\x16 \x01(\x03H\x00R\rkeepHistoryMs\x88\x01\x01B\x12\n" +
+	"\x10_keep_history_ms\"E\n" +
 	"\x12RemoveTenantRecord\x12\x1b\n" +
 	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"q\n" +
@@ -8140,6 +8150,7 @@ func file_kvorum_v1_record_proto_init() {
 	file_kvorum_v1_record_proto_msgTypes[17].OneofWrappers = []any{}
 	file_kvorum_v1_record_proto_msgTypes[39].OneofWrappers = []any{}
 	file_kvorum_v1_record_proto_msgTypes[48].OneofWrappers = []any{}
+	file_kvorum_v1_record_proto_msgTypes[53].OneofWrappers = []any{}
 	file_kvorum_v1_record_proto_msgTypes[62].OneofWrappers = []any{}
 	file_kvorum_v1_record_proto_msgTypes[68].OneofWrappers = []any{}
 	type x struct{}

@@ -78,8 +78,11 @@ type TenantLimits struct {
 	MaxBytes        int64                  `protobuf:"varint,1,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`                        // of the keys and values, with their overhead; 256 MiB by default
 	MaxHistoryBytes int64                  `protobuf:"varint,2,opt,name=max_history_bytes,json=maxHistoryBytes,proto3" json:"max_history_bytes,omitempty"` // by default as much as `max_bytes`
 	MaxLeases       int64                  `protobuf:"varint,3,opt,name=max_leases,json=maxLeases,proto3" json:"max_leases,omitempty"`                     // 100,000 by default
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The leader keeps compacted revisions of this age for the operator, while the history has room.
+	// It is an hour by default, and 0 keeps none. It needs metadata.version 12.
+	KeepHistoryMs *int64 `protobuf:"varint,4,opt,name=keep_history_ms,json=keepHistoryMs,proto3,oneof" json:"keep_history_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TenantLimits) Reset() {
@@ -129,6 +132,13 @@ func (x *TenantLimits) GetMaxHistoryBytes() int64 {
 func (x *TenantLimits) GetMaxLeases() int64 {
 	if x != nil {
 		return x.MaxLeases
+	}
+	return 0
+}
+
+func (x *TenantLimits) GetKeepHistoryMs() int64 {
+	if x != nil && x.KeepHistoryMs != nil {
+		return *x.KeepHistoryMs
 	}
 	return 0
 }
@@ -1726,12 +1736,14 @@ var File_kvorum_v1_tenant_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\n" +
-	"\x16kvorum/v1/tenant.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\x1a\x15kvorum/v1/retry.proto\"v\n" +
+	"\x16kvorum/v1/tenant.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/common.proto\x1a\x16kvorum/v1/record.proto\x1a\x15kvorum/v1/retry.proto\"\xb7\x01\n" +
 	"\fTenantLimits\x12\x1b\n" +
 	"\tmax_bytes\x18\x01 \x01(\x03R\bmaxBytes\x12*\n" +
 	"\x11max_history_bytes\x18\x02 \x01(\x03R\x0fmaxHistoryBytes\x12\x1d\n" +
 	"\n" +
-	"max_leases\x18\x03 \x01(\x03R\tmaxLeases\"\xa1\x01\n" +
+	"max_leases\x18\x03 \x01(\x03R\tmaxLeases\x12+\n" +
+	"\x0fkeep_history_ms\x18\x04 \x01(\x03H\x00R\rkeepHistoryMs\x88\x01\x01B\x12\n" +
+	"\x10_keep_history_ms\"\xa1\x01\n" +
 	"\n" +
 	"TenantPort\x12\x12\n" +
 	"\x04port\x18\x01 \x01(\tR\x04port\x12 \n" +
@@ -2008,6 +2020,7 @@ func file_kvorum_v1_tenant_proto_init() {
 	file_kvorum_v1_common_proto_init()
 	file_kvorum_v1_record_proto_init()
 	file_kvorum_v1_retry_proto_init()
+	file_kvorum_v1_tenant_proto_msgTypes[0].OneofWrappers = []any{}
 	file_kvorum_v1_tenant_proto_msgTypes[1].OneofWrappers = []any{}
 	file_kvorum_v1_tenant_proto_msgTypes[2].OneofWrappers = []any{}
 	file_kvorum_v1_tenant_proto_msgTypes[10].OneofWrappers = []any{

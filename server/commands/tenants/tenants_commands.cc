@@ -39,6 +39,23 @@ absl::Status CheckTenantName(std::string_view name) {
                    ShownText(name), kMaxTenantNameBytes));
 }
 
+// The default is not stored, so that choosing it allows a downgrade again.
+absl::Status SetKeptHistory(int64_t wanted_ms, v1::TenantRecord& record,
+                            std::vector<std::string>& changes) {
+  constexpr int64_t kLongestMs = int64_t{365} * 24 * 3'600'000;
+  if (wanted_ms < 0 || wanted_ms > kLongestMs) {
+    return InvalidRequest(fmt::format("keep_history_ms is {}; use 0 to a year", wanted_ms));
+  }
+  if (wanted_ms != tenants::KeepHistoryMs(record)) {
+    changes.push_back(fmt::format("keep_history_ms {}", wanted_ms));
+  }
+  record.clear_keep_history_ms();
+  if (wanted_ms != tenants::kDefaultKeepHistoryMs) {
+    record.set_keep_history_ms(wanted_ms);
+  }
+  return absl::OkStatus();
+}
+
 // Copies the limits that are set into `record`, and describes each in `changes`.
 absl::Status SetTenantLimits(const v1::TenantLimits& limits, v1::TenantRecord& record,
                              std::vector<std::string>& changes) {
@@ -64,7 +81,8 @@ absl::Status SetTenantLimits(const v1::TenantLimits& limits, v1::TenantRecord& r
   record.set_max_bytes(bytes);
   record.set_max_history_bytes(history == 0 ? bytes : history);
   record.set_max_leases(leases);
-  return absl::OkStatus();
+  return limits.has_keep_history_ms() ? SetKeptHistory(limits.keep_history_ms(), record, changes)
+                                      : absl::OkStatus();
 }
 
 void DescribeBinding(const v1::TenantBinding& binding, bool with_salt,
@@ -83,7 +101,7 @@ void DescribeBinding(const v1::TenantBinding& binding, bool with_salt,
 
 enum class TenantDetail { kForList, kAll, kWithSalts };
 
-v1::TenantInfo DescribeTenant(const TenantsImage& image, const v1::TenantRecord& settings,
+v1::TenantInfo DescribeTenant(const MetadataImage& image, const v1::TenantRecord& settings,
                               const tenants::Keyspace& keyspace,
                               TenantDetail detail = TenantDetail::kAll) {
   v1::TenantInfo info;
@@ -93,13 +111,16 @@ v1::TenantInfo DescribeTenant(const TenantsImage& image, const v1::TenantRecord&
   info.mutable_limits()->set_max_bytes(settings.max_bytes());
   info.mutable_limits()->set_max_history_bytes(settings.max_history_bytes());
   info.mutable_limits()->set_max_leases(settings.max_leases());
+  if (image.features().metadata_level() >= kTenantIsolationLevel) {
+    info.mutable_limits()->set_keep_history_ms(tenants::KeepHistoryMs(settings));
+  }
   for (const v1::TenantBinding& binding : settings.bindings()) {
     if (detail != TenantDetail::kForList || !binding.only_roles()) {
       DescribeBinding(binding, detail == TenantDetail::kWithSalts, *info.add_bindings());
     }
   }
   v1::TenantPort& port = *info.mutable_port();
-  port.set_port(tenants::PortText(image.PortOf(settings)));
+  port.set_port(tenants::PortText(image.tenants().PortOf(settings)));
   port.set_requires_certificate(settings.requires_certificate());
   if (detail != TenantDetail::kForList) {
     port.set_client_ca(settings.client_ca());
@@ -167,7 +188,7 @@ absl::StatusOr<CommandResult<v1::CreateTenantResponse>> Execute(
       changes));
   record.set_change(fmt::format("{}", fmt::join(changes, ", ")));
   CommandResult<v1::CreateTenantResponse> result;
-  *result.response.mutable_tenant() = DescribeTenant(image, record, empty.keyspace);
+  *result.response.mutable_tenant() = DescribeTenant(context.image, record, empty.keyspace);
   *result.records.emplace_back().mutable_tenant() = std::move(record);
   return result;
 }
@@ -182,8 +203,7 @@ absl::StatusOr<CommandResult<v1::AlterTenantResponse>> Execute(
       context, {request.port(), request.unbind(), request.bind(), request.changes()}, record,
       changes));
   CommandResult<v1::AlterTenantResponse> result;
-  *result.response.mutable_tenant() =
-      DescribeTenant(context.image.tenants(), record, tenant->keyspace);
+  *result.response.mutable_tenant() = DescribeTenant(context.image, record, tenant->keyspace);
   if (!changes.empty()) {
     record.set_change(fmt::format("{}", fmt::join(changes, ", ")));
     *result.records.emplace_back().mutable_tenant() = std::move(record);
@@ -208,7 +228,7 @@ absl::StatusOr<v1::ListTenantsResponse> Query(const QueryContext& context,
   v1::ListTenantsResponse response;
   const auto add = [&](const tenants::Tenant& tenant, TenantDetail detail) {
     *response.add_tenants() =
-        DescribeTenant(context.image.tenants(), *tenant.settings, tenant.keyspace, detail);
+        DescribeTenant(context.image, *tenant.settings, tenant.keyspace, detail);
   };
   if (!request.name().empty()) {
     KVORUM_ASSIGN_OR_RETURN(const auto* tenant, FindTenant(context.image, request.name()));

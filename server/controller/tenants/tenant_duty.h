@@ -40,9 +40,9 @@ class TenantDuty final : public LeaderDuty {
                     v1::ReadBarrierResponse response, Done<v1::ReadBarrierResponse> done);
 
   // Adds the use of memory and disk, and the problems of tenants, to `status`.
-  void Describe(const MetadataImage& image, v1::DataPlaneStatus& status) const {
+  void Describe(Now now, const MetadataImage& image, v1::DataPlaneStatus& status) const {
     DescribeRoom(image, plan_.log().room(), status);
-    DescribeTenantProblems(image.tenants(), generation_, status);
+    DescribeTenantProblems(image.tenants(), generation_, now.wall_ms, status);
   }
 
   void Start(TimePoint now) override;

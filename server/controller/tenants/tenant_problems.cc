@@ -23,9 +23,18 @@ int64_t PercentOfLimit(int64_t used, int64_t limit) {
   return 100 * used / std::max<int64_t>(limit, 1);
 }
 
+// Kubernetes needs five minutes. A small history is short only because a client has compacted it.
+bool IsHistoryShort(const tenants::Tenant& tenant, int64_t wall_ms) {
+  constexpr int64_t kNeededMs = 300'000;
+  const int64_t trimmed_ms = tenant.keyspace.origins().trimmed_time_ms();
+  return trimmed_ms != 0 && wall_ms - trimmed_ms < kNeededMs &&
+         PercentOfLimit(tenant.keyspace.history_bytes(), tenant.settings->max_history_bytes()) >=
+             kFillingTenantPercent;
+}
+
 }  // namespace
 
-void DescribeTenantProblems(const TenantsImage& image, uint64_t generation,
+void DescribeTenantProblems(const TenantsImage& image, uint64_t generation, int64_t wall_ms,
                             v1::DataPlaneStatus& status) {
   std::map<TenantProblem::Cause, std::vector<TenantProblem>> by_cause;
   status.set_tenant_count(static_cast<int32_t>(image.by_name.size()));
@@ -52,6 +61,10 @@ void DescribeTenantProblems(const TenantsImage& image, uint64_t generation,
                                               settings.max_leases());
         leases >= kFillingTenantPercent) {
       add(TenantProblem::CAUSE_LEASES, leases);
+    }
+    if (IsHistoryShort(tenant, wall_ms)) {
+      add(TenantProblem::CAUSE_HISTORY,
+          PercentOfLimit(tenant.keyspace.history_bytes(), settings.max_history_bytes()));
     }
     if (tenant.FindBinding(tenants::kAnonymous) != nullptr &&
         image.PortOf(settings) == tenants::kSharedPort) {

@@ -8,7 +8,7 @@
 namespace kvorum::controller {
 
 // Adds the numbers of tenants to `status`, and the tenants that need an operator.
-void DescribeTenantProblems(const TenantsImage& image, uint64_t generation,
+void DescribeTenantProblems(const TenantsImage& image, uint64_t generation, int64_t wall_ms,
                             v1::DataPlaneStatus& status);
 
 }  // namespace kvorum::controller

@@ -1,6 +1,8 @@
 #include "server/controller/tenants/tenant_upkeep.h"
 
 #include <algorithm>
+#include <chrono>
+#include <limits>
 
 #include "server/base/mutants.h"
 #include "server/commands/tenants/tenant_credentials.h"
@@ -12,6 +14,27 @@ namespace kvorum::controller {
 using tenants::Keyspace;
 using tenants::Revision;
 using tenants::Tenant;
+
+namespace {
+
+// Kept revisions expire together at this interval, so that a busy tenant causes few trims.
+int64_t ExpiryIntervalMs(const Tenant& tenant) {
+  return std::clamp<int64_t>(tenants::KeepHistoryMs(*tenant.settings) / 60, 1'000, 60'000);
+}
+
+// Returns the time after which compacted revisions are kept for the operator.
+int64_t KeptAfterMs(const Tenant& tenant, int64_t wall_ms) {
+  const int64_t keep_ms = tenants::KeepHistoryMs(*tenant.settings);
+  return keep_ms == 0 ? std::numeric_limits<int64_t>::max()
+                      : wall_ms - wall_ms % ExpiryIntervalMs(tenant) - keep_ms;
+}
+
+bool IsKept(const Keyspace& keyspace, Revision revision, int64_t kept_after_ms) {
+  const tenants::Origin* origin = keyspace.origins().by_revision().Find(revision);
+  return origin != nullptr && origin->time_ms() > kept_after_ms;
+}
+
+}  // namespace
 
 void TenantUpkeep::Note(TimePoint due, TenantId id) {
   if (due < visits_.Find(id).value_or(kNever)) {
@@ -54,6 +77,9 @@ void TenantUpkeep::HandleTimer(Now now) {
     } else if (!ages.young.empty() ||
                IsHeldUntilResume(*plan_.latest(), *tenant->settings, generation_)) {
       visits_.Set(*id, now.now + kVisitInterval);
+    } else if (!tenant->keyspace.origins().empty() &&
+               tenant->keyspace.trimmed() < tenant->keyspace.compacted()) {
+      visits_.Set(*id, now.now + std::chrono::milliseconds(ExpiryIntervalMs(*tenant)));
     }
   }
 }
@@ -87,10 +113,11 @@ std::optional<v1::MetadataRecord> TenantUpkeep::Visit(Now now, const Tenant& ten
     *record.mutable_tenant_revision() = tenant.open->NextSlice(slice_);
     return record;
   }
-  return ages.old < Revision(0) ? std::nullopt : Shorten(tenant, ages);
+  return ages.old < Revision(0) ? std::nullopt : Shorten(now, tenant, ages);
 }
 
-std::optional<v1::MetadataRecord> TenantUpkeep::Shorten(const Tenant& tenant, Ages& ages) const {
+std::optional<v1::MetadataRecord> TenantUpkeep::Shorten(Now now, const Tenant& tenant,
+                                                        Ages& ages) const {
   const Keyspace& keyspace = tenant.keyspace;
   const int64_t limit = room_.HistoryLimit(tenant);
   const int64_t excess = keyspace.history_bytes() - (limit - limit / 10);
@@ -99,7 +126,7 @@ std::optional<v1::MetadataRecord> TenantUpkeep::Shorten(const Tenant& tenant, Ag
   KVORUM_MUTANT(TrimsAtOnce, first_young = keyspace.revision());
   v1::MetadataRecord record;
   v1::TenantCompactionRecord& bounds = *record.mutable_tenant_compaction() =
-      Trim(keyspace, first_young, ages.is_cutting ? excess : 0);
+      Trim(keyspace, first_young, KeptAfterMs(tenant, now.wall_ms), ages.is_cutting ? excess : 0);
   bounds.set_tenant_id(tenant.id().value());
   if (Revision(bounds.trimmed()) > keyspace.trimmed() || bounds.max_drops() > 0) {
     return record;
@@ -115,7 +142,7 @@ std::optional<v1::MetadataRecord> TenantUpkeep::Shorten(const Tenant& tenant, Ag
 }
 
 v1::TenantCompactionRecord TenantUpkeep::Trim(const Keyspace& keyspace, Revision first_young,
-                                              int64_t excess) const {
+                                              int64_t kept_after_ms, int64_t excess) const {
   const bool may_divide = tenants::SliceAtLevel(*plan_.latest(), slice_) > 0;
   Revision first_kept = first_young;
   Revision last_dropped{-1};
@@ -125,7 +152,8 @@ v1::TenantCompactionRecord TenantUpkeep::Trim(const Keyspace& keyspace, Revision
   for (const auto& [place, change] : keyspace.changes()) {
     if (place.revision != last_dropped && place.revision >= keyspace.trimmed()) {
       if (place.revision >= first_young || work >= slice_ ||
-          (place.revision >= keyspace.compacted() && excess <= 0)) {
+          (excess <= 0 && (place.revision >= keyspace.compacted() ||
+                           IsKept(keyspace, place.revision, kept_after_ms)))) {
         first_kept = std::min(first_young, place.revision);
         break;
       }
@@ -134,12 +162,16 @@ v1::TenantCompactionRecord TenantUpkeep::Trim(const Keyspace& keyspace, Revision
       is_divided = true;
       break;
     }
+    const tenants::Origin* origin =
+        place.index == 0 ? keyspace.origins().by_revision().Find(place.revision) : nullptr;
+    const int64_t bytes = tenants::Change::kOverheadBytes + change.before.charged_bytes() +
+                          (origin == nullptr ? 0 : origin->charged_bytes());
     last_dropped = place.revision;
     ++drops;
     work += tenants::WorkOfKey(change.key());
     bool counts = true;
     KVORUM_MUTANT(CompactedHistoryCounts, counts = place.revision >= keyspace.compacted());
-    excess -= counts ? tenants::Change::kOverheadBytes + change.before.charged_bytes() : 0;
+    excess -= counts ? bytes : 0;
   }
   v1::TenantCompactionRecord bounds;
   const Revision compacted =

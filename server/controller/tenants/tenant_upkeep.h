@@ -49,11 +49,12 @@ class TenantUpkeep {
   std::optional<v1::MetadataRecord> Empty(const tenants::Tenant& tenant) const;
   bool IsAwaitingCommit() const { return plan_.committed_end() < appended_end_; }
   // Returns the record that makes the tenant's history smaller, if it should and can be.
-  std::optional<v1::MetadataRecord> Shorten(const tenants::Tenant& tenant, Ages& ages) const;
-  // Returns the bounds after one slice of the history is dropped. It drops compacted changes and
-  // `excess` bytes, but none from the revision `first_young` on.
+  std::optional<v1::MetadataRecord> Shorten(Now now, const tenants::Tenant& tenant,
+                                            Ages& ages) const;
+  // Returns the bounds after one slice of the history is dropped. It drops the compacted changes up
+  // to the time `kept_after_ms`, and `excess` bytes, but none from the revision `first_young` on.
   v1::TenantCompactionRecord Trim(const tenants::Keyspace& keyspace, tenants::Revision first_young,
-                                  int64_t excess) const;
+                                  int64_t kept_after_ms, int64_t excess) const;
 
   Plan& plan_;
   const TenantRoom& room_;

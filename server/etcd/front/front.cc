@@ -219,7 +219,7 @@ void Front::TrackRevisions(TimePoint now) {
                           now >= times.back().first + kSampleInterval)) {
       times.emplace_back(now, keyspace.revision());
     }
-    while (times.size() > 1 && times.front().second < keyspace.compacted()) {
+    while (times.size() > 1 && times.front().second < keyspace.trimmed()) {
       times.pop_front();
     }
     if (times.size() > kMaxSamples) {

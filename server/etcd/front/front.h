@@ -21,7 +21,7 @@ struct TenantActivity {
   int64_t refusals = 0;
   int64_t watches = 0;
   int64_t cancelled_watches = 0;
-  // For how long this member has known the oldest revision that can be read.
+  // For how long this member has known the oldest revision in the history.
   Duration history_age = {};
 };
 

@@ -12,6 +12,13 @@
 
 namespace kvorum::tenants {
 
+inline constexpr int64_t kDefaultKeepHistoryMs = 3'600'000;
+
+// Returns for how long the leader keeps compacted revisions that have an origin.
+inline int64_t KeepHistoryMs(const v1::TenantRecord& settings) {
+  return settings.has_keep_history_ms() ? settings.keep_history_ms() : kDefaultKeepHistoryMs;
+}
+
 // A revision that is too large for one record. Its slices change a working copy of the keyspace,
 // which replaces the tenant's with the last slice.
 struct OpenRevision {

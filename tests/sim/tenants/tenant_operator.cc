@@ -82,6 +82,9 @@ v1::TenantLimits TenantOperator::DrawTenantLimits() {
   v1::TenantLimits limits;
   limits.set_max_bytes(random_.OneIn(1, 3) ? random_.Between(700, 1500) : 1 << 20);
   limits.set_max_history_bytes(LogUniform(random_, 200, 50'000));
+  if (limits.max_history_bytes() % 2 == 0) {
+    limits.set_keep_history_ms(0);
+  }
   return limits;
 }
 

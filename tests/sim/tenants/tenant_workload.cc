@@ -303,9 +303,11 @@ std::string TenantWorkload::MissingInUpkeep() const {
     if (!state.leases.empty()) {
       return fmt::format("L13: a lease of {} does not expire", tenant.name());
     }
-    if (state.trimmed < state.compacted ||
-        (state.compacted < state.revision &&
-         tenant.HistoryBytes(state.compacted) > state.settings->max_history_bytes())) {
+    // No run lasts for the hour that a tenant keeps by default.
+    const bool keeps_compacted = !state.settings->has_keep_history_ms();
+    if ((state.trimmed < state.compacted && !keeps_compacted) ||
+        (state.trimmed < state.revision &&
+         tenant.HistoryBytes(state.trimmed) > state.settings->max_history_bytes())) {
       return fmt::format("L13: the history of {} is not compacted and trimmed", tenant.name());
     }
   }

@@ -113,6 +113,14 @@ class TenantWorld : public ::testing::Test {
     ASSERT_TRUE(world_.Run(request).ok());
   }
 
+  void TrimTo(int64_t revision) {
+    v1::MetadataRecord record;
+    record.mutable_tenant_compaction()->set_tenant_id(tenant().settings->id());
+    record.mutable_tenant_compaction()->set_compacted(revision);
+    record.mutable_tenant_compaction()->set_trimmed(revision);
+    world_.Apply({record});
+  }
+
   // Returns the image that a snapshot of `image` loads as.
   static std::shared_ptr<const MetadataImage> Reload(
       const std::shared_ptr<const MetadataImage>& image) {

@@ -17,7 +17,8 @@ class TenantProblemsTest : public TenantWorld {
  protected:
   v1::HealthReport Assess() const {
     v1::DataPlaneStatus status;
-    controller::DescribeTenantProblems(world_.image().tenants(), /*generation=*/0, status);
+    controller::DescribeTenantProblems(world_.image().tenants(), /*generation=*/0, wall_ms_,
+                                       status);
     v1::HealthReport report;
     health::AssessDataPlane(status, report);
     return report;
@@ -51,6 +52,19 @@ TEST_F(TenantProblemsTest, KeysAndLeasesAreReportedFromEightyPercent) {
     ASSERT_EQ(GrantLease(id), v1::TENANT_ERROR_NONE);
   }
   EXPECT_EQ(Findings(), "degraded, warning tenant_leases_filling");
+}
+
+TEST_F(TenantProblemsTest, AFullHistoryIsAProblemOnlyWhileItIsShort) {
+  Limit(0, 1'000);
+  wall_ms_ = 1;
+  for (int i = 0; i < 5; ++i) {
+    ASSERT_EQ(Put("a", ""), v1::TENANT_ERROR_NONE);
+  }
+  EXPECT_EQ(Findings(), "healthy");
+  TrimTo(4);
+  EXPECT_EQ(Findings(), "degraded, warning tenant_history_short");
+  wall_ms_ += 300'000;
+  EXPECT_EQ(Findings(), "healthy");
 }
 
 TEST_F(TenantProblemsTest, AnUnfinishedImportIsCritical) {

@@ -19,17 +19,21 @@ using std::chrono::seconds;
 class TenantUpkeepTest : public TenantWorld, private controller::LogAppender {
  protected:
   static constexpr int32_t kSlice = 10;
+  static constexpr int64_t kStartMs = 1'735'689'601'000;
 
   // Leads the world's image for `span`, from a fresh start.
   void Lead(Duration span, uint64_t generation = 0) {
     controller::Plan plan(*this, 0, Duration::zero());
     controller::TenantUpkeep upkeep(plan, room_, generation, kSlice);
-    Now now{.wall_ms = 1'735'689'601'000};
+    Now now{.wall_ms = kStartMs};
     plan.Start(now, Epoch(1), world_.shared_image());
     for (const auto& entry : world_.image().tenants().by_id) {
       upkeep.Note(now.now, entry.key);
     }
     for (; now.now <= TimePoint(span); now.now = upkeep.NextDeadline()) {
+      if (wall_ms_ != 0) {
+        now.wall_ms = kStartMs + now.now.time_since_epoch() / std::chrono::milliseconds(1);
+      }
       upkeep.HandleTimer(now);
       if (plan.committed_end() < world_.next_offset()) {
         ASSERT_EQ(upkeep.NextDeadline(), kNever) << "the next slice must wait for the commit";
@@ -71,6 +75,53 @@ TEST_F(TenantUpkeepTest, CompactedChangesStayForFiveSecondsAndGoInSlices) {
   EXPECT_EQ(keyspace().changes().size(), 12U);
   EXPECT_EQ(largest_step_, kSlice);
   EXPECT_TRUE(is_idle_);
+}
+
+class KeptHistoryTest : public TenantUpkeepTest {
+ protected:
+  // Writes 50 revisions that are 50 minutes old and 50 new ones, and compacts them.
+  KeptHistoryTest() {
+    wall_ms_ = kStartMs - 50 * 60'000;
+    Overwrite(50);
+    wall_ms_ = kStartMs;
+    Overwrite(50);
+    v1::TenantWrite compaction;
+    compaction.set_compact_revision(101);
+    EXPECT_EQ(Write(compaction), v1::TENANT_ERROR_NONE);
+  }
+
+  void Keep(int64_t ms) {
+    v1::AlterTenantRequest request;
+    request.set_name("app");
+    request.mutable_limits()->set_keep_history_ms(ms);
+    ASSERT_TRUE(world_.Run(request).ok());
+  }
+};
+
+TEST_F(KeptHistoryTest, CompactedRevisionsStayForAnHour) {
+  Lead(std::chrono::minutes(9));
+  EXPECT_EQ(keyspace().changes().size(), 100U);
+  Lead(std::chrono::minutes(59));
+  EXPECT_EQ(keyspace().changes().size(), 50U);
+  Lead(std::chrono::minutes(63));
+  EXPECT_EQ(keyspace().changes().size(), 1U);
+  EXPECT_TRUE(is_idle_);
+}
+
+TEST_F(KeptHistoryTest, TheLimitComesFirst) {
+  Limit(0, 20'000);
+  Lead(seconds(10));
+  EXPECT_LE(keyspace().history_bytes(), 18'000);
+  EXPECT_GT(keyspace().history_bytes(), 16'500);
+}
+
+TEST_F(KeptHistoryTest, ZeroKeepsNoneAndOnlyTheDefaultAllowsADowngrade) {
+  Keep(0);
+  Lead(seconds(6));
+  EXPECT_EQ(keyspace().changes().size(), 1U);
+  EXPECT_EQ(MetadataLevelInUse(world_.image()), kTenantIsolationLevel);
+  Keep(kDefaultKeepHistoryMs);
+  EXPECT_EQ(MetadataLevelInUse(world_.image()), kTenantsLevel);
 }
 
 TEST_F(TenantUpkeepTest, AHistoryAboveItsLimitIsCutToNinetyPercent) {

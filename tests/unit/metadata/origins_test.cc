@@ -23,14 +23,6 @@ class TenantOriginsTest : public TenantWorld {
   std::optional<Revision> At(int64_t time_ms) const {
     return keyspace().origins().RevisionAt(time_ms, keyspace().revision());
   }
-
-  void TrimTo(int64_t revision) {
-    v1::MetadataRecord record;
-    record.mutable_tenant_compaction()->set_tenant_id(tenant().settings->id());
-    record.mutable_tenant_compaction()->set_compacted(revision);
-    record.mutable_tenant_compaction()->set_trimmed(revision);
-    world_.Apply({record});
-  }
 };
 
 TEST_F(TenantOriginsTest, ATimeFindsItsRevisionBackToTheLastTrimmedOne) {

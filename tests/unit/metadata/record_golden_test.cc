@@ -76,6 +76,7 @@ void AddTenantSamples(std::map<std::string, v1::MetadataRecord>& samples) {
           origin { time_ms: 1000 user: "User:app" address: "10.0.0.1" } })"},
       {"tenant_origins",
        "tenant_content { tenant_id: 7 origins { time_ms: 9 revision: 4 } trimmed_time_ms: 8 }"},
+      {"tenant_without_kept_history", "tenant { id: 7 keep_history_ms: 0 }"},
       {"tenant_trim_slice", "tenant_compaction { tenant_id: 7 trimmed: 40 max_drops: 2000 }"},
       {"etcd_member_with_offset", "etcd_member { node_id: 1 port_offset: 100 }"},
       {"write_reason_of_tenant",
