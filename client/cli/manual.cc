@@ -280,6 +280,10 @@ kvorumctl tenant list
 kvorumctl tenant describe patroni
 # Find the prefixes and keys that fill a tenant
 kvorumctl tenant usage kubernetes --prefix /registry/
+# Show who changed a key
+kvorumctl tenant history kubernetes --key /registry/namespaces/shop
+# Bring back the keys that were deleted in the last ten minutes
+kvorumctl tenant undo patroni --prefix /service/ --to 10m
 # Let the owner of a certificate read a tenant
 kvorumctl tenant bind patroni --principal User:monitor --read-only
 # Change a password

@@ -50,6 +50,8 @@ constexpr Noun kNouns[] = {
     {KVORUM_VERBS(AddLockCommands)},
     {KVORUM_VERBS(AddTenantCommands), v1::THING_KIND_TENANT},
     {KVORUM_VERBS(AddTenantUsageCommand)},
+    {KVORUM_VERBS(AddTenantHistoryCommand)},
+    {KVORUM_VERBS(AddTenantUndoCommand)},
     {KVORUM_VERBS(AddTenantImportCommand)},
     {KVORUM_VERBS(AddTenantExportCommand)},
     {KVORUM_VERBS(AddConfigCommands), v1::THING_KIND_CONFIG},

@@ -24,6 +24,7 @@
 #include "server/commands/producer_ids/producer_ids_commands.h"
 #include "server/commands/quotas/quotas_commands.h"
 #include "server/commands/sessions/sessions_commands.h"
+#include "server/commands/tenants/tenant_past.h"
 #include "server/commands/tenants/tenant_reads.h"
 #include "server/commands/tenants/tenants_commands.h"
 #include "server/commands/topics/topics_commands.h"
@@ -46,7 +47,8 @@ using CommandRequest =
                  v1::DeletePolicyRequest, v1::AlterBalanceRequest, v1::AssignReplicasToDirsRequest,
                  v1::ClaimPartitionsRequest, v1::PutExpiringEntryRequest, v1::DeleteEntriesRequest,
                  v1::AlterEntryLimitsRequest, v1::UpdateEntryRequest, v1::CreateTenantRequest,
-                 v1::AlterTenantRequest, v1::DeleteTenantRequest, v1::ImportTenantRequest>;
+                 v1::AlterTenantRequest, v1::DeleteTenantRequest, v1::ImportTenantRequest,
+                 v1::UndoTenantRequest>;
 
 // The commands that a transaction cannot hold.
 using NoOperation =
@@ -56,7 +58,8 @@ using NoOperation =
                  v1::HandBackRequest, v1::SetPolicyRequest, v1::DeletePolicyRequest,
                  v1::AlterBalanceRequest, v1::AssignReplicasToDirsRequest, v1::CommitRequest,
                  v1::ClaimPartitionsRequest, v1::AlterEntryLimitsRequest, v1::CreateTenantRequest,
-                 v1::AlterTenantRequest, v1::DeleteTenantRequest, v1::ImportTenantRequest>;
+                 v1::AlterTenantRequest, v1::DeleteTenantRequest, v1::ImportTenantRequest,
+                 v1::UndoTenantRequest>;
 static_assert(std::variant_size_v<CommandRequest> ==
                   std::variant_size_v<std::variant<KVORUM_OPERATIONS>> +
                       std::variant_size_v<NoOperation>,
@@ -72,7 +75,7 @@ using QueryRequest =
                  v1::DescribePartitionsRequest, v1::ListPartitionReassignmentsRequest,
                  v1::ListSessionsRequest, v1::ListPoliciesRequest, v1::CheckPoliciesRequest,
                  v1::DescribeKafkaRequest, v1::GetEntriesRequest, v1::ListTenantsRequest,
-                 v1::ReadTenantRequest>;
+                 v1::ReadTenantRequest, v1::ListTenantChangesRequest>;
 
 // Their answers, in the same order. These are declared for their types only.
 template <typename... Requests>

@@ -89,6 +89,8 @@ const std::map<std::string, Row> kAccessTable = {
     {"TenantService/ImportTenant", {"", kAdmin}},
     {"TenantService/ListTenants", {"", kBrokers}},
     {"TenantService/ReadTenant", {"", kAdmin}},
+    {"TenantService/ListTenantChanges", {"", kAdmin}},
+    {"TenantService/UndoTenant", {"", kAdmin}},
     {"MaintenanceService/DigestMetadata", {"broker_id: 1", kBrokerOne}},
     {"MaintenanceService/DownloadBackup", {"", kAdmin}},
     {"MaintenanceService/FindPosition", {"", kEverybody}},

@@ -11,6 +11,7 @@
 #include "client/cli/json.h"
 #include "client/cli/standard_output.h"
 #include "client/cli/tenant/pages.h"
+#include "client/cli/tenant/past_time.h"
 #include "client/cli/tenant/tenant_source.h"
 #include "client/cli/tenant/text.h"
 #include "client/common/etcd_snapshot/writer.h"
@@ -24,6 +25,7 @@ struct TenantExportArgs {
   std::string path;
   std::string backup;
   std::string prefix;
+  int64_t time_ms = 0;
 };
 
 // Reads the keys at one revision, and then the leases.
@@ -38,6 +40,7 @@ std::optional<CallError> DownloadTenant(const CommandContext& context, const Ten
   v1::ReadTenantRequest request;
   request.set_name(args.name);
   request.set_prefix(args.prefix);
+  request.set_time_ms(args.time_ms);
   request.set_content(v1::ReadTenantRequest::CONTENT_KEYS);
   const Result<v1::ReadTenantResponse> keys = ReadTenantPages(context, request, keep);
   if (!keys.ok()) {
@@ -52,12 +55,16 @@ std::optional<CallError> DownloadTenant(const CommandContext& context, const Ten
   return std::nullopt;
 }
 
-// A lease can end while its keys are being read. It is exported with a short time to live.
-void SettleEndedLeases(etcd_snapshot::Snapshot& snapshot) {
+// A lease can end while its keys are being read. It is exported with a short time to live. A
+// key of the past would announce a process that is gone, so it is omitted instead.
+void SettleEndedLeases(bool is_past, etcd_snapshot::Snapshot& snapshot) {
   constexpr int64_t kShortestTtlSeconds = 2;
   std::set<int64_t> known = {0};
   for (const etcd_snapshot::Lease& lease : snapshot.leases) {
     known.insert(lease.id);
+  }
+  if (is_past) {
+    std::erase_if(snapshot.keys, [&](const auto& key) { return !known.contains(key.lease); });
   }
   for (const etcd_snapshot::Key& key : snapshot.keys) {
     if (known.insert(key.lease).second) {
@@ -123,13 +130,13 @@ ExitCode RunTenantExport(const CommandContext& context, const TenantExportArgs& 
     if (const std::optional<CallError> error = DownloadTenant(context, args, source)) {
       return context.Fail(*error);
     }
-    SettleEndedLeases(source.snapshot());
+    SettleEndedLeases(/*is_past=*/args.time_ms != 0, source.snapshot());
   } else if (const std::string problem = source.Load(context, args.backup, args.name);
              !problem.empty() || !source.is_backup()) {
     return context.Refuse(problem.empty() ? args.backup + " is an etcd snapshot, not a backup"
                                           : problem);
   }
-  if (!args.prefix.empty()) {
+  if (!args.prefix.empty() || args.time_ms != 0) {
     source.KeepPrefix(args.prefix);
   }
   if (const absl::Status status = WriteEtcdSnapshot(source.snapshot(), file->get(), context.out);
@@ -155,6 +162,8 @@ void AddTenantExportCommand(CLI::App& app, CommandContext& context) {
       .add_option("--from-backup", args->backup,
                   "Read this backup, or - for standard input, instead of a cluster")
       ->type_name("FILE");
+  AddPastTimeOption(command, "--at", args->time_ms, "Export the state of this age or time")
+      ->excludes("--from-backup");
   command.callback([&context, args] {
     context.is_offline = !args->backup.empty();
     context.action = [&context, args] { return RunTenantExport(context, *args); };

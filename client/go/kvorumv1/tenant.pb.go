@@ -27,6 +27,7 @@ const (
 	ReadTenantRequest_CONTENT_KEYS        ReadTenantRequest_Content = 1 // with their values
 	ReadTenantRequest_CONTENT_SIZES       ReadTenantRequest_Content = 2 // of the keys
 	ReadTenantRequest_CONTENT_LEASES      ReadTenantRequest_Content = 3 // those that exist now, whatever the revision and the prefix
+	ReadTenantRequest_CONTENT_DIFFERENCES ReadTenantRequest_Content = 4 // the keys whose value or lease at the revision is not the present one
 )
 
 // Enum value maps for ReadTenantRequest_Content.
@@ -36,12 +37,14 @@ var (
 		1: "CONTENT_KEYS",
 		2: "CONTENT_SIZES",
 		3: "CONTENT_LEASES",
+		4: "CONTENT_DIFFERENCES",
 	}
 	ReadTenantRequest_Content_value = map[string]int32{
 		"CONTENT_UNSPECIFIED": 0,
 		"CONTENT_KEYS":        1,
 		"CONTENT_SIZES":       2,
 		"CONTENT_LEASES":      3,
+		"CONTENT_DIFFERENCES": 4,
 	}
 )
 
@@ -70,6 +73,58 @@ func (x ReadTenantRequest_Content) Number() protoreflect.EnumNumber {
 // Deprecated: Use ReadTenantRequest_Content.Descriptor instead.
 func (ReadTenantRequest_Content) EnumDescriptor() ([]byte, []int) {
 	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{14, 0}
+}
+
+type ListTenantChangesResponse_Change_Kind int32
+
+const (
+	ListTenantChangesResponse_Change_KIND_UNSPECIFIED ListTenantChangesResponse_Change_Kind = 0
+	ListTenantChangesResponse_Change_KIND_CREATED     ListTenantChangesResponse_Change_Kind = 1
+	ListTenantChangesResponse_Change_KIND_CHANGED     ListTenantChangesResponse_Change_Kind = 2
+	ListTenantChangesResponse_Change_KIND_DELETED     ListTenantChangesResponse_Change_Kind = 3
+)
+
+// Enum value maps for ListTenantChangesResponse_Change_Kind.
+var (
+	ListTenantChangesResponse_Change_Kind_name = map[int32]string{
+		0: "KIND_UNSPECIFIED",
+		1: "KIND_CREATED",
+		2: "KIND_CHANGED",
+		3: "KIND_DELETED",
+	}
+	ListTenantChangesResponse_Change_Kind_value = map[string]int32{
+		"KIND_UNSPECIFIED": 0,
+		"KIND_CREATED":     1,
+		"KIND_CHANGED":     2,
+		"KIND_DELETED":     3,
+	}
+)
+
+func (x ListTenantChangesResponse_Change_Kind) Enum() *ListTenantChangesResponse_Change_Kind {
+	p := new(ListTenantChangesResponse_Change_Kind)
+	*p = x
+	return p
+}
+
+func (x ListTenantChangesResponse_Change_Kind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ListTenantChangesResponse_Change_Kind) Descriptor() protoreflect.EnumDescriptor {
+	return file_kvorum_v1_tenant_proto_enumTypes[1].Descriptor()
+}
+
+func (ListTenantChangesResponse_Change_Kind) Type() protoreflect.EnumType {
+	return &file_kvorum_v1_tenant_proto_enumTypes[1]
+}
+
+func (x ListTenantChangesResponse_Change_Kind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ListTenantChangesResponse_Change_Kind.Descriptor instead.
+func (ListTenantChangesResponse_Change_Kind) EnumDescriptor() ([]byte, []int) {
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{17, 0, 0}
 }
 
 // A limit of 0 is the default at a creation, and otherwise leaves the limit unchanged.
@@ -1180,6 +1235,7 @@ type ReadTenantRequest struct {
 	// A later page has the first one's revision, and continues after the last key or lease.
 	AfterKey      []byte `protobuf:"bytes,7,opt,name=after_key,json=afterKey,proto3" json:"after_key,omitempty"`
 	AfterLease    *int64 `protobuf:"varint,8,opt,name=after_lease,json=afterLease,proto3,oneof" json:"after_lease,omitempty"`
+	TimeMs        int64  `protobuf:"varint,9,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"` // if `revision` is 0, chooses the one of this time, in Unix milliseconds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1270,16 +1326,24 @@ func (x *ReadTenantRequest) GetAfterLease() int64 {
 	return 0
 }
 
+func (x *ReadTenantRequest) GetTimeMs() int64 {
+	if x != nil {
+		return x.TimeMs
+	}
+	return 0
+}
+
 type ReadTenantResponse struct {
-	state         protoimpl.MessageState     `protogen:"open.v1"`
-	Header        *ResponseHeader            `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
-	TenantId      uint64                     `protobuf:"fixed64,2,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
-	Revision      int64                      `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
-	HasMore       bool                       `protobuf:"varint,4,opt,name=has_more,json=hasMore,proto3" json:"has_more,omitempty"` // it can be set in an empty page
-	LastKey       []byte                     `protobuf:"bytes,5,opt,name=last_key,json=lastKey,proto3" json:"last_key,omitempty"`  // that was examined, if there are more
-	Keys          []*TenantKey               `protobuf:"bytes,6,rep,name=keys,proto3" json:"keys,omitempty"`
-	Sizes         []*ReadTenantResponse_Size `protobuf:"bytes,7,rep,name=sizes,proto3" json:"sizes,omitempty"`
-	Leases        []*TenantLeaseRecord       `protobuf:"bytes,8,rep,name=leases,proto3" json:"leases,omitempty"`
+	state         protoimpl.MessageState           `protogen:"open.v1"`
+	Header        *ResponseHeader                  `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	TenantId      uint64                           `protobuf:"fixed64,2,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
+	Revision      int64                            `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
+	HasMore       bool                             `protobuf:"varint,4,opt,name=has_more,json=hasMore,proto3" json:"has_more,omitempty"` // it can be set in an empty page
+	LastKey       []byte                           `protobuf:"bytes,5,opt,name=last_key,json=lastKey,proto3" json:"last_key,omitempty"`  // that was examined, if there are more
+	Keys          []*TenantKey                     `protobuf:"bytes,6,rep,name=keys,proto3" json:"keys,omitempty"`
+	Sizes         []*ReadTenantResponse_Size       `protobuf:"bytes,7,rep,name=sizes,proto3" json:"sizes,omitempty"`
+	Leases        []*TenantLeaseRecord             `protobuf:"bytes,8,rep,name=leases,proto3" json:"leases,omitempty"`
+	Differences   []*ReadTenantResponse_Difference `protobuf:"bytes,9,rep,name=differences,proto3" json:"differences,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1370,6 +1434,327 @@ func (x *ReadTenantResponse) GetLeases() []*TenantLeaseRecord {
 	return nil
 }
 
+func (x *ReadTenantResponse) GetDifferences() []*ReadTenantResponse_Difference {
+	if x != nil {
+		return x.Differences
+	}
+	return nil
+}
+
+type ListTenantChangesRequest struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	ClusterId   string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	Name        string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Options     *ReadOptions           `protobuf:"bytes,3,opt,name=options,proto3" json:"options,omitempty"`
+	Prefix      []byte                 `protobuf:"bytes,4,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	IsSingleKey bool                   `protobuf:"varint,5,opt,name=is_single_key,json=isSingleKey,proto3" json:"is_single_key,omitempty"` // `prefix` is a whole key
+	SinceMs     int64                  `protobuf:"varint,6,opt,name=since_ms,json=sinceMs,proto3" json:"since_ms,omitempty"`               // Unix milliseconds; 0 also lists the changes without a time
+	// These two are `next_revision` and `next_index` of the previous page.
+	BeforeRevision int64 `protobuf:"varint,7,opt,name=before_revision,json=beforeRevision,proto3" json:"before_revision,omitempty"`
+	BeforeIndex    int32 `protobuf:"varint,8,opt,name=before_index,json=beforeIndex,proto3" json:"before_index,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *ListTenantChangesRequest) Reset() {
+	*x = ListTenantChangesRequest{}
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListTenantChangesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListTenantChangesRequest) ProtoMessage() {}
+
+func (x *ListTenantChangesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListTenantChangesRequest.ProtoReflect.Descriptor instead.
+func (*ListTenantChangesRequest) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *ListTenantChangesRequest) GetClusterId() string {
+	if x != nil {
+		return x.ClusterId
+	}
+	return ""
+}
+
+func (x *ListTenantChangesRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ListTenantChangesRequest) GetOptions() *ReadOptions {
+	if x != nil {
+		return x.Options
+	}
+	return nil
+}
+
+func (x *ListTenantChangesRequest) GetPrefix() []byte {
+	if x != nil {
+		return x.Prefix
+	}
+	return nil
+}
+
+func (x *ListTenantChangesRequest) GetIsSingleKey() bool {
+	if x != nil {
+		return x.IsSingleKey
+	}
+	return false
+}
+
+func (x *ListTenantChangesRequest) GetSinceMs() int64 {
+	if x != nil {
+		return x.SinceMs
+	}
+	return 0
+}
+
+func (x *ListTenantChangesRequest) GetBeforeRevision() int64 {
+	if x != nil {
+		return x.BeforeRevision
+	}
+	return 0
+}
+
+func (x *ListTenantChangesRequest) GetBeforeIndex() int32 {
+	if x != nil {
+		return x.BeforeIndex
+	}
+	return 0
+}
+
+type ListTenantChangesResponse struct {
+	state        protoimpl.MessageState              `protogen:"open.v1"`
+	Header       *ResponseHeader                     `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	Changes      []*ListTenantChangesResponse_Change `protobuf:"bytes,2,rep,name=changes,proto3" json:"changes,omitempty"`                                // it can be empty before the last page
+	NextRevision int64                               `protobuf:"varint,3,opt,name=next_revision,json=nextRevision,proto3" json:"next_revision,omitempty"` // 0 in the last page
+	NextIndex    int32                               `protobuf:"varint,4,opt,name=next_index,json=nextIndex,proto3" json:"next_index,omitempty"`
+	// The first revision and the first time at which the tenant can be read. The time can be 0.
+	OldestRevision int64 `protobuf:"varint,5,opt,name=oldest_revision,json=oldestRevision,proto3" json:"oldest_revision,omitempty"`
+	OldestTimeMs   int64 `protobuf:"varint,6,opt,name=oldest_time_ms,json=oldestTimeMs,proto3" json:"oldest_time_ms,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *ListTenantChangesResponse) Reset() {
+	*x = ListTenantChangesResponse{}
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListTenantChangesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListTenantChangesResponse) ProtoMessage() {}
+
+func (x *ListTenantChangesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListTenantChangesResponse.ProtoReflect.Descriptor instead.
+func (*ListTenantChangesResponse) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *ListTenantChangesResponse) GetHeader() *ResponseHeader {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *ListTenantChangesResponse) GetChanges() []*ListTenantChangesResponse_Change {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *ListTenantChangesResponse) GetNextRevision() int64 {
+	if x != nil {
+		return x.NextRevision
+	}
+	return 0
+}
+
+func (x *ListTenantChangesResponse) GetNextIndex() int32 {
+	if x != nil {
+		return x.NextIndex
+	}
+	return 0
+}
+
+func (x *ListTenantChangesResponse) GetOldestRevision() int64 {
+	if x != nil {
+		return x.OldestRevision
+	}
+	return 0
+}
+
+func (x *ListTenantChangesResponse) GetOldestTimeMs() int64 {
+	if x != nil {
+		return x.OldestTimeMs
+	}
+	return 0
+}
+
+type UndoTenantRequest struct {
+	state         protoimpl.MessageState   `protogen:"open.v1"`
+	ClusterId     string                   `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	Name          string                   `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Options       *WriteOptions            `protobuf:"bytes,3,opt,name=options,proto3" json:"options,omitempty"`
+	Revision      int64                    `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
+	Keys          []*UndoTenantRequest_Key `protobuf:"bytes,5,rep,name=keys,proto3" json:"keys,omitempty"` // ascending; at most 10,000, with 3.5 MiB of earlier values
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UndoTenantRequest) Reset() {
+	*x = UndoTenantRequest{}
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UndoTenantRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UndoTenantRequest) ProtoMessage() {}
+
+func (x *UndoTenantRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UndoTenantRequest.ProtoReflect.Descriptor instead.
+func (*UndoTenantRequest) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *UndoTenantRequest) GetClusterId() string {
+	if x != nil {
+		return x.ClusterId
+	}
+	return ""
+}
+
+func (x *UndoTenantRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *UndoTenantRequest) GetOptions() *WriteOptions {
+	if x != nil {
+		return x.Options
+	}
+	return nil
+}
+
+func (x *UndoTenantRequest) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *UndoTenantRequest) GetKeys() []*UndoTenantRequest_Key {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+type UndoTenantResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Header        *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	Revision      int64                  `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"` // the tenant's new one
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UndoTenantResponse) Reset() {
+	*x = UndoTenantResponse{}
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UndoTenantResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UndoTenantResponse) ProtoMessage() {}
+
+func (x *UndoTenantResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UndoTenantResponse.ProtoReflect.Descriptor instead.
+func (*UndoTenantResponse) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *UndoTenantResponse) GetHeader() *ResponseHeader {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *UndoTenantResponse) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
 type TenantInfo_Binding struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Principal   string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
@@ -1387,7 +1772,7 @@ type TenantInfo_Binding struct {
 
 func (x *TenantInfo_Binding) Reset() {
 	*x = TenantInfo_Binding{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[16]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1399,7 +1784,7 @@ func (x *TenantInfo_Binding) String() string {
 func (*TenantInfo_Binding) ProtoMessage() {}
 
 func (x *TenantInfo_Binding) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[16]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1481,7 +1866,7 @@ type ImportTenantRequest_Begin struct {
 
 func (x *ImportTenantRequest_Begin) Reset() {
 	*x = ImportTenantRequest_Begin{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[17]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1493,7 +1878,7 @@ func (x *ImportTenantRequest_Begin) String() string {
 func (*ImportTenantRequest_Begin) ProtoMessage() {}
 
 func (x *ImportTenantRequest_Begin) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[17]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1534,7 +1919,7 @@ type ImportTenantRequest_Content struct {
 
 func (x *ImportTenantRequest_Content) Reset() {
 	*x = ImportTenantRequest_Content{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[18]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1546,7 +1931,7 @@ func (x *ImportTenantRequest_Content) String() string {
 func (*ImportTenantRequest_Content) ProtoMessage() {}
 
 func (x *ImportTenantRequest_Content) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[18]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1586,7 +1971,7 @@ type ImportTenantRequest_Finish struct {
 
 func (x *ImportTenantRequest_Finish) Reset() {
 	*x = ImportTenantRequest_Finish{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[19]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1598,7 +1983,7 @@ func (x *ImportTenantRequest_Finish) String() string {
 func (*ImportTenantRequest_Finish) ProtoMessage() {}
 
 func (x *ImportTenantRequest_Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[19]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1638,7 +2023,7 @@ type ImportTenantRequest_Users struct {
 
 func (x *ImportTenantRequest_Users) Reset() {
 	*x = ImportTenantRequest_Users{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[20]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1650,7 +2035,7 @@ func (x *ImportTenantRequest_Users) String() string {
 func (*ImportTenantRequest_Users) ProtoMessage() {}
 
 func (x *ImportTenantRequest_Users) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[20]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1690,7 +2075,7 @@ type ReadTenantResponse_Size struct {
 
 func (x *ReadTenantResponse_Size) Reset() {
 	*x = ReadTenantResponse_Size{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[21]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1702,7 +2087,7 @@ func (x *ReadTenantResponse_Size) String() string {
 func (*ReadTenantResponse_Size) ProtoMessage() {}
 
 func (x *ReadTenantResponse_Size) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[21]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1728,6 +2113,202 @@ func (x *ReadTenantResponse_Size) GetKey() []byte {
 func (x *ReadTenantResponse_Size) GetBytes() int64 {
 	if x != nil {
 		return x.Bytes
+	}
+	return 0
+}
+
+type ReadTenantResponse_Difference struct {
+	state              protoimpl.MessageState `protogen:"open.v1"`
+	Key                []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	EarlierModRevision int64                  `protobuf:"varint,2,opt,name=earlier_mod_revision,json=earlierModRevision,proto3" json:"earlier_mod_revision,omitempty"` // 0 if the key did not exist
+	ModRevision        int64                  `protobuf:"varint,3,opt,name=mod_revision,json=modRevision,proto3" json:"mod_revision,omitempty"`                        // 0 if it does not exist now
+	HasLease           bool                   `protobuf:"varint,4,opt,name=has_lease,json=hasLease,proto3" json:"has_lease,omitempty"`                                 // then or now
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
+}
+
+func (x *ReadTenantResponse_Difference) Reset() {
+	*x = ReadTenantResponse_Difference{}
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadTenantResponse_Difference) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadTenantResponse_Difference) ProtoMessage() {}
+
+func (x *ReadTenantResponse_Difference) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadTenantResponse_Difference.ProtoReflect.Descriptor instead.
+func (*ReadTenantResponse_Difference) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{15, 1}
+}
+
+func (x *ReadTenantResponse_Difference) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *ReadTenantResponse_Difference) GetEarlierModRevision() int64 {
+	if x != nil {
+		return x.EarlierModRevision
+	}
+	return 0
+}
+
+func (x *ReadTenantResponse_Difference) GetModRevision() int64 {
+	if x != nil {
+		return x.ModRevision
+	}
+	return 0
+}
+
+func (x *ReadTenantResponse_Difference) GetHasLease() bool {
+	if x != nil {
+		return x.HasLease
+	}
+	return false
+}
+
+type ListTenantChangesResponse_Change struct {
+	state         protoimpl.MessageState                `protogen:"open.v1"`
+	Revision      int64                                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	Key           []byte                                `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	Kind          ListTenantChangesResponse_Change_Kind `protobuf:"varint,3,opt,name=kind,proto3,enum=kvorum.v1.ListTenantChangesResponse_Change_Kind" json:"kind,omitempty"`
+	Lease         int64                                 `protobuf:"varint,4,opt,name=lease,proto3" json:"lease,omitempty"`  // of the written or the deleted version
+	Origin        *TenantOrigin                         `protobuf:"bytes,5,opt,name=origin,proto3" json:"origin,omitempty"` // absent for a revision from below metadata.version 12
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListTenantChangesResponse_Change) Reset() {
+	*x = ListTenantChangesResponse_Change{}
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListTenantChangesResponse_Change) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListTenantChangesResponse_Change) ProtoMessage() {}
+
+func (x *ListTenantChangesResponse_Change) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListTenantChangesResponse_Change.ProtoReflect.Descriptor instead.
+func (*ListTenantChangesResponse_Change) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{17, 0}
+}
+
+func (x *ListTenantChangesResponse_Change) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *ListTenantChangesResponse_Change) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *ListTenantChangesResponse_Change) GetKind() ListTenantChangesResponse_Change_Kind {
+	if x != nil {
+		return x.Kind
+	}
+	return ListTenantChangesResponse_Change_KIND_UNSPECIFIED
+}
+
+func (x *ListTenantChangesResponse_Change) GetLease() int64 {
+	if x != nil {
+		return x.Lease
+	}
+	return 0
+}
+
+func (x *ListTenantChangesResponse_Change) GetOrigin() *TenantOrigin {
+	if x != nil {
+		return x.Origin
+	}
+	return nil
+}
+
+type UndoTenantRequest_Key struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	ModRevision   int64                  `protobuf:"varint,2,opt,name=mod_revision,json=modRevision,proto3" json:"mod_revision,omitempty"` // that it must have now; 0 if it must not exist
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UndoTenantRequest_Key) Reset() {
+	*x = UndoTenantRequest_Key{}
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UndoTenantRequest_Key) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UndoTenantRequest_Key) ProtoMessage() {}
+
+func (x *UndoTenantRequest_Key) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UndoTenantRequest_Key.ProtoReflect.Descriptor instead.
+func (*UndoTenantRequest_Key) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{18, 0}
+}
+
+func (x *UndoTenantRequest_Key) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *UndoTenantRequest_Key) GetModRevision() int64 {
+	if x != nil {
+		return x.ModRevision
 	}
 	return 0
 }
@@ -1863,7 +2444,7 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"with_salts\x18\x04 \x01(\bR\twithSalts\"y\n" +
 	"\x13ListTenantsResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12/\n" +
-	"\atenants\x18\x02 \x03(\v2\x15.kvorum.v1.TenantInfoR\atenants\"\x9c\x03\n" +
+	"\atenants\x18\x02 \x03(\v2\x15.kvorum.v1.TenantInfoR\atenants\"\xce\x03\n" +
 	"\x11ReadTenantRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
@@ -1874,13 +2455,15 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\brevision\x18\x06 \x01(\x03R\brevision\x12\x1b\n" +
 	"\tafter_key\x18\a \x01(\fR\bafterKey\x12$\n" +
 	"\vafter_lease\x18\b \x01(\x03H\x00R\n" +
-	"afterLease\x88\x01\x01\"[\n" +
+	"afterLease\x88\x01\x01\x12\x17\n" +
+	"\atime_ms\x18\t \x01(\x03R\x06timeMs\"t\n" +
 	"\aContent\x12\x17\n" +
 	"\x13CONTENT_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fCONTENT_KEYS\x10\x01\x12\x11\n" +
 	"\rCONTENT_SIZES\x10\x02\x12\x12\n" +
-	"\x0eCONTENT_LEASES\x10\x03B\x0e\n" +
-	"\f_after_lease\"\x80\x03\n" +
+	"\x0eCONTENT_LEASES\x10\x03\x12\x17\n" +
+	"\x13CONTENT_DIFFERENCES\x10\x04B\x0e\n" +
+	"\f_after_lease\"\xdf\x04\n" +
 	"\x12ReadTenantResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12\x1b\n" +
 	"\ttenant_id\x18\x02 \x01(\x06R\btenantId\x12\x1a\n" +
@@ -1889,10 +2472,59 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\blast_key\x18\x05 \x01(\fR\alastKey\x12(\n" +
 	"\x04keys\x18\x06 \x03(\v2\x14.kvorum.v1.TenantKeyR\x04keys\x128\n" +
 	"\x05sizes\x18\a \x03(\v2\".kvorum.v1.ReadTenantResponse.SizeR\x05sizes\x124\n" +
-	"\x06leases\x18\b \x03(\v2\x1c.kvorum.v1.TenantLeaseRecordR\x06leases\x1a.\n" +
+	"\x06leases\x18\b \x03(\v2\x1c.kvorum.v1.TenantLeaseRecordR\x06leases\x12J\n" +
+	"\vdifferences\x18\t \x03(\v2(.kvorum.v1.ReadTenantResponse.DifferenceR\vdifferences\x1a.\n" +
 	"\x04Size\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
-	"\x05bytes\x18\x02 \x01(\x03R\x05bytes2\xbd\x04\n" +
+	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\x1a\x90\x01\n" +
+	"\n" +
+	"Difference\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x120\n" +
+	"\x14earlier_mod_revision\x18\x02 \x01(\x03R\x12earlierModRevision\x12!\n" +
+	"\fmod_revision\x18\x03 \x01(\x03R\vmodRevision\x12\x1b\n" +
+	"\thas_lease\x18\x04 \x01(\bR\bhasLease\"\xa2\x02\n" +
+	"\x18ListTenantChangesRequest\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x120\n" +
+	"\aoptions\x18\x03 \x01(\v2\x16.kvorum.v1.ReadOptionsR\aoptions\x12\x16\n" +
+	"\x06prefix\x18\x04 \x01(\fR\x06prefix\x12\"\n" +
+	"\ris_single_key\x18\x05 \x01(\bR\visSingleKey\x12\x19\n" +
+	"\bsince_ms\x18\x06 \x01(\x03R\asinceMs\x12'\n" +
+	"\x0fbefore_revision\x18\a \x01(\x03R\x0ebeforeRevision\x12!\n" +
+	"\fbefore_index\x18\b \x01(\x05R\vbeforeIndex\"\xc2\x04\n" +
+	"\x19ListTenantChangesResponse\x121\n" +
+	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12E\n" +
+	"\achanges\x18\x02 \x03(\v2+.kvorum.v1.ListTenantChangesResponse.ChangeR\achanges\x12#\n" +
+	"\rnext_revision\x18\x03 \x01(\x03R\fnextRevision\x12\x1d\n" +
+	"\n" +
+	"next_index\x18\x04 \x01(\x05R\tnextIndex\x12'\n" +
+	"\x0foldest_revision\x18\x05 \x01(\x03R\x0eoldestRevision\x12$\n" +
+	"\x0eoldest_time_ms\x18\x06 \x01(\x03R\foldestTimeMs\x1a\x97\x02\n" +
+	"\x06Change\x12\x1a\n" +
+	"\brevision\x18\x01 \x01(\x03R\brevision\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\fR\x03key\x12D\n" +
+	"\x04kind\x18\x03 \x01(\x0e20.kvorum.v1.ListTenantChangesResponse.Change.KindR\x04kind\x12\x14\n" +
+	"\x05lease\x18\x04 \x01(\x03R\x05lease\x12/\n" +
+	"\x06origin\x18\x05 \x01(\v2\x17.kvorum.v1.TenantOriginR\x06origin\"R\n" +
+	"\x04Kind\x12\x14\n" +
+	"\x10KIND_UNSPECIFIED\x10\x00\x12\x10\n" +
+	"\fKIND_CREATED\x10\x01\x12\x10\n" +
+	"\fKIND_CHANGED\x10\x02\x12\x10\n" +
+	"\fKIND_DELETED\x10\x03\"\x87\x02\n" +
+	"\x11UndoTenantRequest\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x121\n" +
+	"\aoptions\x18\x03 \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\x12\x1a\n" +
+	"\brevision\x18\x04 \x01(\x03R\brevision\x124\n" +
+	"\x04keys\x18\x05 \x03(\v2 .kvorum.v1.UndoTenantRequest.KeyR\x04keys\x1a:\n" +
+	"\x03Key\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12!\n" +
+	"\fmod_revision\x18\x02 \x01(\x03R\vmodRevision\"c\n" +
+	"\x12UndoTenantResponse\x121\n" +
+	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\x03R\brevision2\x84\x06\n" +
 	"\rTenantService\x12]\n" +
 	"\fCreateTenant\x12\x1e.kvorum.v1.CreateTenantRequest\x1a\x1f.kvorum.v1.CreateTenantResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x03\x12Z\n" +
 	"\vAlterTenant\x12\x1d.kvorum.v1.AlterTenantRequest\x1a\x1e.kvorum.v1.AlterTenantResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x03\x12]\n" +
@@ -1900,7 +2532,10 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\fImportTenant\x12\x1e.kvorum.v1.ImportTenantRequest\x1a\x1f.kvorum.v1.ImportTenantResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x03\x12Z\n" +
 	"\vListTenants\x12\x1d.kvorum.v1.ListTenantsRequest\x1a\x1e.kvorum.v1.ListTenantsResponse\"\f\xda\xe2\x18\x04\b\x02\x10\b\xe0\xe2\x18\x01\x12W\n" +
 	"\n" +
-	"ReadTenant\x12\x1c.kvorum.v1.ReadTenantRequest\x1a\x1d.kvorum.v1.ReadTenantResponse\"\f\xda\xe2\x18\x04\b\x02\x10\x02\xe0\xe2\x18\x01B=\n" +
+	"ReadTenant\x12\x1c.kvorum.v1.ReadTenantRequest\x1a\x1d.kvorum.v1.ReadTenantResponse\"\f\xda\xe2\x18\x04\b\x02\x10\x02\xe0\xe2\x18\x01\x12l\n" +
+	"\x11ListTenantChanges\x12#.kvorum.v1.ListTenantChangesRequest\x1a$.kvorum.v1.ListTenantChangesResponse\"\f\xda\xe2\x18\x04\b\x02\x10\x02\xe0\xe2\x18\x01\x12W\n" +
+	"\n" +
+	"UndoTenant\x12\x1c.kvorum.v1.UndoTenantRequest\x1a\x1d.kvorum.v1.UndoTenantResponse\"\f\xda\xe2\x18\x04\b\x02\x10\x02\xe0\xe2\x18\x03B=\n" +
 	"\tkvorum.v1B\x10TenantOuterClassZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
 var (
@@ -1915,100 +2550,122 @@ func file_kvorum_v1_tenant_proto_rawDescGZIP() []byte {
 	return file_kvorum_v1_tenant_proto_rawDescData
 }
 
-var file_kvorum_v1_tenant_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_kvorum_v1_tenant_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_kvorum_v1_tenant_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_kvorum_v1_tenant_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_kvorum_v1_tenant_proto_goTypes = []any{
-	(ReadTenantRequest_Content)(0),      // 0: kvorum.v1.ReadTenantRequest.Content
-	(*TenantLimits)(nil),                // 1: kvorum.v1.TenantLimits
-	(*TenantPort)(nil),                  // 2: kvorum.v1.TenantPort
-	(*TenantBindingChange)(nil),         // 3: kvorum.v1.TenantBindingChange
-	(*TenantInfo)(nil),                  // 4: kvorum.v1.TenantInfo
-	(*CreateTenantRequest)(nil),         // 5: kvorum.v1.CreateTenantRequest
-	(*CreateTenantResponse)(nil),        // 6: kvorum.v1.CreateTenantResponse
-	(*AlterTenantRequest)(nil),          // 7: kvorum.v1.AlterTenantRequest
-	(*AlterTenantResponse)(nil),         // 8: kvorum.v1.AlterTenantResponse
-	(*DeleteTenantRequest)(nil),         // 9: kvorum.v1.DeleteTenantRequest
-	(*DeleteTenantResponse)(nil),        // 10: kvorum.v1.DeleteTenantResponse
-	(*ImportTenantRequest)(nil),         // 11: kvorum.v1.ImportTenantRequest
-	(*ImportTenantResponse)(nil),        // 12: kvorum.v1.ImportTenantResponse
-	(*ListTenantsRequest)(nil),          // 13: kvorum.v1.ListTenantsRequest
-	(*ListTenantsResponse)(nil),         // 14: kvorum.v1.ListTenantsResponse
-	(*ReadTenantRequest)(nil),           // 15: kvorum.v1.ReadTenantRequest
-	(*ReadTenantResponse)(nil),          // 16: kvorum.v1.ReadTenantResponse
-	(*TenantInfo_Binding)(nil),          // 17: kvorum.v1.TenantInfo.Binding
-	(*ImportTenantRequest_Begin)(nil),   // 18: kvorum.v1.ImportTenantRequest.Begin
-	(*ImportTenantRequest_Content)(nil), // 19: kvorum.v1.ImportTenantRequest.Content
-	(*ImportTenantRequest_Finish)(nil),  // 20: kvorum.v1.ImportTenantRequest.Finish
-	(*ImportTenantRequest_Users)(nil),   // 21: kvorum.v1.ImportTenantRequest.Users
-	(*ReadTenantResponse_Size)(nil),     // 22: kvorum.v1.ReadTenantResponse.Size
-	(*TenantBinding_Password)(nil),      // 23: kvorum.v1.TenantBinding.Password
-	(TenantState)(0),                    // 24: kvorum.v1.TenantState
-	(*TenantBinding)(nil),               // 25: kvorum.v1.TenantBinding
-	(*WriteOptions)(nil),                // 26: kvorum.v1.WriteOptions
-	(*ResponseHeader)(nil),              // 27: kvorum.v1.ResponseHeader
-	(*ReadOptions)(nil),                 // 28: kvorum.v1.ReadOptions
-	(*TenantKey)(nil),                   // 29: kvorum.v1.TenantKey
-	(*TenantLeaseRecord)(nil),           // 30: kvorum.v1.TenantLeaseRecord
-	(*TenantRole)(nil),                  // 31: kvorum.v1.TenantRole
+	(ReadTenantRequest_Content)(0),             // 0: kvorum.v1.ReadTenantRequest.Content
+	(ListTenantChangesResponse_Change_Kind)(0), // 1: kvorum.v1.ListTenantChangesResponse.Change.Kind
+	(*TenantLimits)(nil),                       // 2: kvorum.v1.TenantLimits
+	(*TenantPort)(nil),                         // 3: kvorum.v1.TenantPort
+	(*TenantBindingChange)(nil),                // 4: kvorum.v1.TenantBindingChange
+	(*TenantInfo)(nil),                         // 5: kvorum.v1.TenantInfo
+	(*CreateTenantRequest)(nil),                // 6: kvorum.v1.CreateTenantRequest
+	(*CreateTenantResponse)(nil),               // 7: kvorum.v1.CreateTenantResponse
+	(*AlterTenantRequest)(nil),                 // 8: kvorum.v1.AlterTenantRequest
+	(*AlterTenantResponse)(nil),                // 9: kvorum.v1.AlterTenantResponse
+	(*DeleteTenantRequest)(nil),                // 10: kvorum.v1.DeleteTenantRequest
+	(*DeleteTenantResponse)(nil),               // 11: kvorum.v1.DeleteTenantResponse
+	(*ImportTenantRequest)(nil),                // 12: kvorum.v1.ImportTenantRequest
+	(*ImportTenantResponse)(nil),               // 13: kvorum.v1.ImportTenantResponse
+	(*ListTenantsRequest)(nil),                 // 14: kvorum.v1.ListTenantsRequest
+	(*ListTenantsResponse)(nil),                // 15: kvorum.v1.ListTenantsResponse
+	(*ReadTenantRequest)(nil),                  // 16: kvorum.v1.ReadTenantRequest
+	(*ReadTenantResponse)(nil),                 // 17: kvorum.v1.ReadTenantResponse
+	(*ListTenantChangesRequest)(nil),           // 18: kvorum.v1.ListTenantChangesRequest
+	(*ListTenantChangesResponse)(nil),          // 19: kvorum.v1.ListTenantChangesResponse
+	(*UndoTenantRequest)(nil),                  // 20: kvorum.v1.UndoTenantRequest
+	(*UndoTenantResponse)(nil),                 // 21: kvorum.v1.UndoTenantResponse
+	(*TenantInfo_Binding)(nil),                 // 22: kvorum.v1.TenantInfo.Binding
+	(*ImportTenantRequest_Begin)(nil),          // 23: kvorum.v1.ImportTenantRequest.Begin
+	(*ImportTenantRequest_Content)(nil),        // 24: kvorum.v1.ImportTenantRequest.Content
+	(*ImportTenantRequest_Finish)(nil),         // 25: kvorum.v1.ImportTenantRequest.Finish
+	(*ImportTenantRequest_Users)(nil),          // 26: kvorum.v1.ImportTenantRequest.Users
+	(*ReadTenantResponse_Size)(nil),            // 27: kvorum.v1.ReadTenantResponse.Size
+	(*ReadTenantResponse_Difference)(nil),      // 28: kvorum.v1.ReadTenantResponse.Difference
+	(*ListTenantChangesResponse_Change)(nil),   // 29: kvorum.v1.ListTenantChangesResponse.Change
+	(*UndoTenantRequest_Key)(nil),              // 30: kvorum.v1.UndoTenantRequest.Key
+	(*TenantBinding_Password)(nil),             // 31: kvorum.v1.TenantBinding.Password
+	(TenantState)(0),                           // 32: kvorum.v1.TenantState
+	(*TenantBinding)(nil),                      // 33: kvorum.v1.TenantBinding
+	(*WriteOptions)(nil),                       // 34: kvorum.v1.WriteOptions
+	(*ResponseHeader)(nil),                     // 35: kvorum.v1.ResponseHeader
+	(*ReadOptions)(nil),                        // 36: kvorum.v1.ReadOptions
+	(*TenantKey)(nil),                          // 37: kvorum.v1.TenantKey
+	(*TenantLeaseRecord)(nil),                  // 38: kvorum.v1.TenantLeaseRecord
+	(*TenantRole)(nil),                         // 39: kvorum.v1.TenantRole
+	(*TenantOrigin)(nil),                       // 40: kvorum.v1.TenantOrigin
 }
 var file_kvorum_v1_tenant_proto_depIdxs = []int32{
-	23, // 0: kvorum.v1.TenantBindingChange.password:type_name -> kvorum.v1.TenantBinding.Password
-	24, // 1: kvorum.v1.TenantInfo.state:type_name -> kvorum.v1.TenantState
-	1,  // 2: kvorum.v1.TenantInfo.limits:type_name -> kvorum.v1.TenantLimits
-	17, // 3: kvorum.v1.TenantInfo.bindings:type_name -> kvorum.v1.TenantInfo.Binding
-	2,  // 4: kvorum.v1.TenantInfo.port:type_name -> kvorum.v1.TenantPort
-	1,  // 5: kvorum.v1.CreateTenantRequest.limits:type_name -> kvorum.v1.TenantLimits
-	25, // 6: kvorum.v1.CreateTenantRequest.bindings:type_name -> kvorum.v1.TenantBinding
-	26, // 7: kvorum.v1.CreateTenantRequest.options:type_name -> kvorum.v1.WriteOptions
-	2,  // 8: kvorum.v1.CreateTenantRequest.port:type_name -> kvorum.v1.TenantPort
-	3,  // 9: kvorum.v1.CreateTenantRequest.changes:type_name -> kvorum.v1.TenantBindingChange
-	27, // 10: kvorum.v1.CreateTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
-	4,  // 11: kvorum.v1.CreateTenantResponse.tenant:type_name -> kvorum.v1.TenantInfo
-	1,  // 12: kvorum.v1.AlterTenantRequest.limits:type_name -> kvorum.v1.TenantLimits
-	25, // 13: kvorum.v1.AlterTenantRequest.bind:type_name -> kvorum.v1.TenantBinding
-	26, // 14: kvorum.v1.AlterTenantRequest.options:type_name -> kvorum.v1.WriteOptions
-	2,  // 15: kvorum.v1.AlterTenantRequest.port:type_name -> kvorum.v1.TenantPort
-	3,  // 16: kvorum.v1.AlterTenantRequest.changes:type_name -> kvorum.v1.TenantBindingChange
-	27, // 17: kvorum.v1.AlterTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
-	4,  // 18: kvorum.v1.AlterTenantResponse.tenant:type_name -> kvorum.v1.TenantInfo
-	26, // 19: kvorum.v1.DeleteTenantRequest.options:type_name -> kvorum.v1.WriteOptions
-	27, // 20: kvorum.v1.DeleteTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
-	18, // 21: kvorum.v1.ImportTenantRequest.begin:type_name -> kvorum.v1.ImportTenantRequest.Begin
-	19, // 22: kvorum.v1.ImportTenantRequest.content:type_name -> kvorum.v1.ImportTenantRequest.Content
-	20, // 23: kvorum.v1.ImportTenantRequest.finish:type_name -> kvorum.v1.ImportTenantRequest.Finish
-	26, // 24: kvorum.v1.ImportTenantRequest.options:type_name -> kvorum.v1.WriteOptions
-	21, // 25: kvorum.v1.ImportTenantRequest.users:type_name -> kvorum.v1.ImportTenantRequest.Users
-	27, // 26: kvorum.v1.ImportTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
-	28, // 27: kvorum.v1.ListTenantsRequest.options:type_name -> kvorum.v1.ReadOptions
-	27, // 28: kvorum.v1.ListTenantsResponse.header:type_name -> kvorum.v1.ResponseHeader
-	4,  // 29: kvorum.v1.ListTenantsResponse.tenants:type_name -> kvorum.v1.TenantInfo
-	28, // 30: kvorum.v1.ReadTenantRequest.options:type_name -> kvorum.v1.ReadOptions
+	31, // 0: kvorum.v1.TenantBindingChange.password:type_name -> kvorum.v1.TenantBinding.Password
+	32, // 1: kvorum.v1.TenantInfo.state:type_name -> kvorum.v1.TenantState
+	2,  // 2: kvorum.v1.TenantInfo.limits:type_name -> kvorum.v1.TenantLimits
+	22, // 3: kvorum.v1.TenantInfo.bindings:type_name -> kvorum.v1.TenantInfo.Binding
+	3,  // 4: kvorum.v1.TenantInfo.port:type_name -> kvorum.v1.TenantPort
+	2,  // 5: kvorum.v1.CreateTenantRequest.limits:type_name -> kvorum.v1.TenantLimits
+	33, // 6: kvorum.v1.CreateTenantRequest.bindings:type_name -> kvorum.v1.TenantBinding
+	34, // 7: kvorum.v1.CreateTenantRequest.options:type_name -> kvorum.v1.WriteOptions
+	3,  // 8: kvorum.v1.CreateTenantRequest.port:type_name -> kvorum.v1.TenantPort
+	4,  // 9: kvorum.v1.CreateTenantRequest.changes:type_name -> kvorum.v1.TenantBindingChange
+	35, // 10: kvorum.v1.CreateTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	5,  // 11: kvorum.v1.CreateTenantResponse.tenant:type_name -> kvorum.v1.TenantInfo
+	2,  // 12: kvorum.v1.AlterTenantRequest.limits:type_name -> kvorum.v1.TenantLimits
+	33, // 13: kvorum.v1.AlterTenantRequest.bind:type_name -> kvorum.v1.TenantBinding
+	34, // 14: kvorum.v1.AlterTenantRequest.options:type_name -> kvorum.v1.WriteOptions
+	3,  // 15: kvorum.v1.AlterTenantRequest.port:type_name -> kvorum.v1.TenantPort
+	4,  // 16: kvorum.v1.AlterTenantRequest.changes:type_name -> kvorum.v1.TenantBindingChange
+	35, // 17: kvorum.v1.AlterTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	5,  // 18: kvorum.v1.AlterTenantResponse.tenant:type_name -> kvorum.v1.TenantInfo
+	34, // 19: kvorum.v1.DeleteTenantRequest.options:type_name -> kvorum.v1.WriteOptions
+	35, // 20: kvorum.v1.DeleteTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	23, // 21: kvorum.v1.ImportTenantRequest.begin:type_name -> kvorum.v1.ImportTenantRequest.Begin
+	24, // 22: kvorum.v1.ImportTenantRequest.content:type_name -> kvorum.v1.ImportTenantRequest.Content
+	25, // 23: kvorum.v1.ImportTenantRequest.finish:type_name -> kvorum.v1.ImportTenantRequest.Finish
+	34, // 24: kvorum.v1.ImportTenantRequest.options:type_name -> kvorum.v1.WriteOptions
+	26, // 25: kvorum.v1.ImportTenantRequest.users:type_name -> kvorum.v1.ImportTenantRequest.Users
+	35, // 26: kvorum.v1.ImportTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	36, // 27: kvorum.v1.ListTenantsRequest.options:type_name -> kvorum.v1.ReadOptions
+	35, // 28: kvorum.v1.ListTenantsResponse.header:type_name -> kvorum.v1.ResponseHeader
+	5,  // 29: kvorum.v1.ListTenantsResponse.tenants:type_name -> kvorum.v1.TenantInfo
+	36, // 30: kvorum.v1.ReadTenantRequest.options:type_name -> kvorum.v1.ReadOptions
 	0,  // 31: kvorum.v1.ReadTenantRequest.content:type_name -> kvorum.v1.ReadTenantRequest.Content
-	27, // 32: kvorum.v1.ReadTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
-	29, // 33: kvorum.v1.ReadTenantResponse.keys:type_name -> kvorum.v1.TenantKey
-	22, // 34: kvorum.v1.ReadTenantResponse.sizes:type_name -> kvorum.v1.ReadTenantResponse.Size
-	30, // 35: kvorum.v1.ReadTenantResponse.leases:type_name -> kvorum.v1.TenantLeaseRecord
-	30, // 36: kvorum.v1.ImportTenantRequest.Content.leases:type_name -> kvorum.v1.TenantLeaseRecord
-	29, // 37: kvorum.v1.ImportTenantRequest.Content.keys:type_name -> kvorum.v1.TenantKey
-	25, // 38: kvorum.v1.ImportTenantRequest.Users.users:type_name -> kvorum.v1.TenantBinding
-	31, // 39: kvorum.v1.ImportTenantRequest.Users.roles:type_name -> kvorum.v1.TenantRole
-	5,  // 40: kvorum.v1.TenantService.CreateTenant:input_type -> kvorum.v1.CreateTenantRequest
-	7,  // 41: kvorum.v1.TenantService.AlterTenant:input_type -> kvorum.v1.AlterTenantRequest
-	9,  // 42: kvorum.v1.TenantService.DeleteTenant:input_type -> kvorum.v1.DeleteTenantRequest
-	11, // 43: kvorum.v1.TenantService.ImportTenant:input_type -> kvorum.v1.ImportTenantRequest
-	13, // 44: kvorum.v1.TenantService.ListTenants:input_type -> kvorum.v1.ListTenantsRequest
-	15, // 45: kvorum.v1.TenantService.ReadTenant:input_type -> kvorum.v1.ReadTenantRequest
-	6,  // 46: kvorum.v1.TenantService.CreateTenant:output_type -> kvorum.v1.CreateTenantResponse
-	8,  // 47: kvorum.v1.TenantService.AlterTenant:output_type -> kvorum.v1.AlterTenantResponse
-	10, // 48: kvorum.v1.TenantService.DeleteTenant:output_type -> kvorum.v1.DeleteTenantResponse
-	12, // 49: kvorum.v1.TenantService.ImportTenant:output_type -> kvorum.v1.ImportTenantResponse
-	14, // 50: kvorum.v1.TenantService.ListTenants:output_type -> kvorum.v1.ListTenantsResponse
-	16, // 51: kvorum.v1.TenantService.ReadTenant:output_type -> kvorum.v1.ReadTenantResponse
-	46, // [46:52] is the sub-list for method output_type
-	40, // [40:46] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	35, // 32: kvorum.v1.ReadTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	37, // 33: kvorum.v1.ReadTenantResponse.keys:type_name -> kvorum.v1.TenantKey
+	27, // 34: kvorum.v1.ReadTenantResponse.sizes:type_name -> kvorum.v1.ReadTenantResponse.Size
+	38, // 35: kvorum.v1.ReadTenantResponse.leases:type_name -> kvorum.v1.TenantLeaseRecord
+	28, // 36: kvorum.v1.ReadTenantResponse.differences:type_name -> kvorum.v1.ReadTenantResponse.Difference
+	36, // 37: kvorum.v1.ListTenantChangesRequest.options:type_name -> kvorum.v1.ReadOptions
+	35, // 38: kvorum.v1.ListTenantChangesResponse.header:type_name -> kvorum.v1.ResponseHeader
+	29, // 39: kvorum.v1.ListTenantChangesResponse.changes:type_name -> kvorum.v1.ListTenantChangesResponse.Change
+	34, // 40: kvorum.v1.UndoTenantRequest.options:type_name -> kvorum.v1.WriteOptions
+	30, // 41: kvorum.v1.UndoTenantRequest.keys:type_name -> kvorum.v1.UndoTenantRequest.Key
+	35, // 42: kvorum.v1.UndoTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	38, // 43: kvorum.v1.ImportTenantRequest.Content.leases:type_name -> kvorum.v1.TenantLeaseRecord
+	37, // 44: kvorum.v1.ImportTenantRequest.Content.keys:type_name -> kvorum.v1.TenantKey
+	33, // 45: kvorum.v1.ImportTenantRequest.Users.users:type_name -> kvorum.v1.TenantBinding
+	39, // 46: kvorum.v1.ImportTenantRequest.Users.roles:type_name -> kvorum.v1.TenantRole
+	1,  // 47: kvorum.v1.ListTenantChangesResponse.Change.kind:type_name -> kvorum.v1.ListTenantChangesResponse.Change.Kind
+	40, // 48: kvorum.v1.ListTenantChangesResponse.Change.origin:type_name -> kvorum.v1.TenantOrigin
+	6,  // 49: kvorum.v1.TenantService.CreateTenant:input_type -> kvorum.v1.CreateTenantRequest
+	8,  // 50: kvorum.v1.TenantService.AlterTenant:input_type -> kvorum.v1.AlterTenantRequest
+	10, // 51: kvorum.v1.TenantService.DeleteTenant:input_type -> kvorum.v1.DeleteTenantRequest
+	12, // 52: kvorum.v1.TenantService.ImportTenant:input_type -> kvorum.v1.ImportTenantRequest
+	14, // 53: kvorum.v1.TenantService.ListTenants:input_type -> kvorum.v1.ListTenantsRequest
+	16, // 54: kvorum.v1.TenantService.ReadTenant:input_type -> kvorum.v1.ReadTenantRequest
+	18, // 55: kvorum.v1.TenantService.ListTenantChanges:input_type -> kvorum.v1.ListTenantChangesRequest
+	20, // 56: kvorum.v1.TenantService.UndoTenant:input_type -> kvorum.v1.UndoTenantRequest
+	7,  // 57: kvorum.v1.TenantService.CreateTenant:output_type -> kvorum.v1.CreateTenantResponse
+	9,  // 58: kvorum.v1.TenantService.AlterTenant:output_type -> kvorum.v1.AlterTenantResponse
+	11, // 59: kvorum.v1.TenantService.DeleteTenant:output_type -> kvorum.v1.DeleteTenantResponse
+	13, // 60: kvorum.v1.TenantService.ImportTenant:output_type -> kvorum.v1.ImportTenantResponse
+	15, // 61: kvorum.v1.TenantService.ListTenants:output_type -> kvorum.v1.ListTenantsResponse
+	17, // 62: kvorum.v1.TenantService.ReadTenant:output_type -> kvorum.v1.ReadTenantResponse
+	19, // 63: kvorum.v1.TenantService.ListTenantChanges:output_type -> kvorum.v1.ListTenantChangesResponse
+	21, // 64: kvorum.v1.TenantService.UndoTenant:output_type -> kvorum.v1.UndoTenantResponse
+	57, // [57:65] is the sub-list for method output_type
+	49, // [49:57] is the sub-list for method input_type
+	49, // [49:49] is the sub-list for extension type_name
+	49, // [49:49] is the sub-list for extension extendee
+	0,  // [0:49] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_tenant_proto_init() }
@@ -2034,8 +2691,8 @@ func file_kvorum_v1_tenant_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_tenant_proto_rawDesc), len(file_kvorum_v1_tenant_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   22,
+			NumEnums:      2,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -18,12 +18,14 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	TenantService_CreateTenant_FullMethodName = "/kvorum.v1.TenantService/CreateTenant"
-	TenantService_AlterTenant_FullMethodName  = "/kvorum.v1.TenantService/AlterTenant"
-	TenantService_DeleteTenant_FullMethodName = "/kvorum.v1.TenantService/DeleteTenant"
-	TenantService_ImportTenant_FullMethodName = "/kvorum.v1.TenantService/ImportTenant"
-	TenantService_ListTenants_FullMethodName  = "/kvorum.v1.TenantService/ListTenants"
-	TenantService_ReadTenant_FullMethodName   = "/kvorum.v1.TenantService/ReadTenant"
+	TenantService_CreateTenant_FullMethodName      = "/kvorum.v1.TenantService/CreateTenant"
+	TenantService_AlterTenant_FullMethodName       = "/kvorum.v1.TenantService/AlterTenant"
+	TenantService_DeleteTenant_FullMethodName      = "/kvorum.v1.TenantService/DeleteTenant"
+	TenantService_ImportTenant_FullMethodName      = "/kvorum.v1.TenantService/ImportTenant"
+	TenantService_ListTenants_FullMethodName       = "/kvorum.v1.TenantService/ListTenants"
+	TenantService_ReadTenant_FullMethodName        = "/kvorum.v1.TenantService/ReadTenant"
+	TenantService_ListTenantChanges_FullMethodName = "/kvorum.v1.TenantService/ListTenantChanges"
+	TenantService_UndoTenant_FullMethodName        = "/kvorum.v1.TenantService/UndoTenant"
 )
 
 // TenantServiceClient is the client API for TenantService service.
@@ -48,6 +50,11 @@ type TenantServiceClient interface {
 	// Returns one page of a tenant's keys or leases. Fails with POSITION_DISCARDED if the history no
 	// longer has the revision.
 	ReadTenant(ctx context.Context, in *ReadTenantRequest, opts ...grpc.CallOption) (*ReadTenantResponse, error)
+	// Returns one page of the changes in a tenant's history, newest first and without values.
+	ListTenantChanges(ctx context.Context, in *ListTenantChangesRequest, opts ...grpc.CallOption) (*ListTenantChangesResponse, error)
+	// Gives keys their state of an earlier revision, in one new revision. Fails with
+	// INVALID_UPDATE_VERSION if a key has changed, and refuses a key that has or had a lease.
+	UndoTenant(ctx context.Context, in *UndoTenantRequest, opts ...grpc.CallOption) (*UndoTenantResponse, error)
 }
 
 type tenantServiceClient struct {
@@ -118,6 +125,26 @@ func (c *tenantServiceClient) ReadTenant(ctx context.Context, in *ReadTenantRequ
 	return out, nil
 }
 
+func (c *tenantServiceClient) ListTenantChanges(ctx context.Context, in *ListTenantChangesRequest, opts ...grpc.CallOption) (*ListTenantChangesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListTenantChangesResponse)
+	err := c.cc.Invoke(ctx, TenantService_ListTenantChanges_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *tenantServiceClient) UndoTenant(ctx context.Context, in *UndoTenantRequest, opts ...grpc.CallOption) (*UndoTenantResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(UndoTenantResponse)
+	err := c.cc.Invoke(ctx, TenantService_UndoTenant_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // TenantServiceServer is the server API for TenantService service.
 // All implementations must embed UnimplementedTenantServiceServer
 // for forward compatibility.
@@ -140,6 +167,11 @@ type TenantServiceServer interface {
 	// Returns one page of a tenant's keys or leases. Fails with POSITION_DISCARDED if the history no
 	// longer has the revision.
 	ReadTenant(context.Context, *ReadTenantRequest) (*ReadTenantResponse, error)
+	// Returns one page of the changes in a tenant's history, newest first and without values.
+	ListTenantChanges(context.Context, *ListTenantChangesRequest) (*ListTenantChangesResponse, error)
+	// Gives keys their state of an earlier revision, in one new revision. Fails with
+	// INVALID_UPDATE_VERSION if a key has changed, and refuses a key that has or had a lease.
+	UndoTenant(context.Context, *UndoTenantRequest) (*UndoTenantResponse, error)
 	mustEmbedUnimplementedTenantServiceServer()
 }
 
@@ -167,6 +199,12 @@ func (UnimplementedTenantServiceServer) ListTenants(context.Context, *ListTenant
 }
 func (UnimplementedTenantServiceServer) ReadTenant(context.Context, *ReadTenantRequest) (*ReadTenantResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method ReadTenant not implemented")
+}
+func (UnimplementedTenantServiceServer) ListTenantChanges(context.Context, *ListTenantChangesRequest) (*ListTenantChangesResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method ListTenantChanges not implemented")
+}
+func (UnimplementedTenantServiceServer) UndoTenant(context.Context, *UndoTenantRequest) (*UndoTenantResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method UndoTenant not implemented")
 }
 func (UnimplementedTenantServiceServer) mustEmbedUnimplementedTenantServiceServer() {}
 func (UnimplementedTenantServiceServer) testEmbeddedByValue()                       {}
@@ -297,6 +335,42 @@ func _TenantService_ReadTenant_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
+func _TenantService_ListTenantChanges_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListTenantChangesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(TenantServiceServer).ListTenantChanges(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: TenantService_ListTenantChanges_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(TenantServiceServer).ListTenantChanges(ctx, req.(*ListTenantChangesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _TenantService_UndoTenant_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(UndoTenantRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(TenantServiceServer).UndoTenant(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: TenantService_UndoTenant_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(TenantServiceServer).UndoTenant(ctx, req.(*UndoTenantRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // TenantService_ServiceDesc is the grpc.ServiceDesc for TenantService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -327,6 +401,14 @@ var TenantService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ReadTenant",
 			Handler:    _TenantService_ReadTenant_Handler,
+		},
+		{
+			MethodName: "ListTenantChanges",
+			Handler:    _TenantService_ListTenantChanges_Handler,
+		},
+		{
+			MethodName: "UndoTenant",
+			Handler:    _TenantService_UndoTenant_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -111,6 +111,8 @@ class Methods:
     import_tenant = Method(v1.ImportTenantRequest, v1.ImportTenantResponse)
     list_tenants = Method(v1.ListTenantsRequest, v1.ListTenantsResponse)
     read_tenant = Method(v1.ReadTenantRequest, v1.ReadTenantResponse)
+    list_tenant_changes = Method(v1.ListTenantChangesRequest, v1.ListTenantChangesResponse)
+    undo_tenant = Method(v1.UndoTenantRequest, v1.UndoTenantResponse)
 
     alter_user_scram_credentials = Method(v1.AlterUserScramCredentialsRequest, v1.AlterUserScramCredentialsResponse)
     describe_user_scram_credentials = Method(

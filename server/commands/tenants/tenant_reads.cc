@@ -1,10 +1,12 @@
 #include "server/commands/tenants/tenant_reads.h"
 
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "server/base/errors.h"
@@ -31,6 +33,27 @@ void AddLeasePage(const tenants::Keyspace& keyspace, const v1::ReadTenantRequest
     lease.set_ttl_seconds(at->value.ttl_seconds);
   }
   response.set_has_more(at != leases.end());
+}
+
+// Adds the reader's key if it differs from the present one. Returns the bytes that it has examined.
+size_t AddDifference(const tenants::Keyspace& keyspace, const tenants::RangeReader& reader,
+                     v1::ReadTenantResponse& response) {
+  if (!reader.next_change().has_value()) {
+    return 0;
+  }
+  const tenants::KeyVersion* earlier = reader.version();
+  const tenants::KeyVersion* live = keyspace.keys().Find(reader.key());
+  const auto then = earlier == nullptr ? tenants::KeyVersion::Fields() : earlier->fields();
+  const auto now = live == nullptr ? tenants::KeyVersion::Fields() : live->fields();
+  const bool has_both = earlier != nullptr && live != nullptr;
+  if (has_both ? then.lease != now.lease || earlier->value() != live->value() : earlier != live) {
+    v1::ReadTenantResponse::Difference& difference = *response.add_differences();
+    difference.set_key(std::string(reader.key()));
+    difference.set_earlier_mod_revision(then.mod_revision.value());
+    difference.set_mod_revision(now.mod_revision.value());
+    difference.set_has_lease(then.lease != tenants::kNoLease || now.lease != tenants::kNoLease);
+  }
+  return reader.key().size() + (has_both ? live->value().size() : 0);
 }
 
 // Adds the reader's key if the request asks for it. Returns the bytes that this has added.
@@ -60,13 +83,35 @@ void AddKeyPage(const tenants::Keyspace& keyspace, const v1::ReadTenantRequest& 
                               tenants::Place::After(tenants::Revision(response.revision())),
                               after < prefix ? std::string_view() : after);
   for (size_t bytes = 0; reader.Next() && reader.key().starts_with(prefix);) {
-    bytes += AddReadKey(reader, request.content(), response);
+    bytes += request.content() == v1::ReadTenantRequest::CONTENT_DIFFERENCES
+                 ? AddDifference(keyspace, reader, response)
+                 : AddReadKey(reader, request.content(), response);
     if (bytes >= kTenantPageBytes || reader.steps() >= kTenantPageWork) {
       response.set_has_more(true);
       response.set_last_key(std::string(reader.key()));
       return;
     }
   }
+}
+
+absl::StatusOr<tenants::Revision> ChooseReadRevision(const tenants::Keyspace& keyspace,
+                                                     const v1::ReadTenantRequest& request) {
+  if (request.revision() != 0 || request.time_ms() == 0) {
+    return request.revision() == 0 ? keyspace.revision() : tenants::Revision(request.revision());
+  }
+  const tenants::Origins& origins = keyspace.origins();
+  if (const std::optional<tenants::Revision> found =
+          origins.RevisionAt(request.time_ms(), keyspace.revision())) {
+    return std::max(*found, keyspace.oldest_retained());  // revisions between them have no changes
+  }
+  if (origins.empty()) {
+    return InvalidRequest(
+        "no revision of the tenant has a time; writes have one from metadata.version 12");
+  }
+  const int64_t oldest_seconds = (origins.oldest_time_ms() + 999) / 1000;
+  return MakeError(ErrorReason::POSITION_DISCARDED,
+                   fmt::format("the times of the history reach back only to {:%FT%TZ}",
+                               fmt::gmtime(oldest_seconds)));
 }
 
 }  // namespace
@@ -106,8 +151,9 @@ absl::StatusOr<v1::ReadTenantResponse> Query(const QueryContext& context,
   const tenants::Keyspace& keyspace = tenant->keyspace;
   v1::ReadTenantResponse response;
   response.set_tenant_id(tenant->id().value());
-  response.set_revision(request.revision() == 0 ? keyspace.revision().value() : request.revision());
-  KVORUM_RETURN_IF_ERROR(CheckRetained(*tenant, tenants::Revision(response.revision())));
+  KVORUM_ASSIGN_OR_RETURN(const tenants::Revision revision, ChooseReadRevision(keyspace, request));
+  KVORUM_RETURN_IF_ERROR(CheckRetained(*tenant, revision));
+  response.set_revision(revision.value());
   if (request.content() == v1::ReadTenantRequest::CONTENT_LEASES) {
     AddLeasePage(keyspace, request, response);
   } else {

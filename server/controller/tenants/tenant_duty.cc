@@ -160,6 +160,9 @@ void TenantDuty::HandleLeases(Now now, const v1::ReadBarrierRequest& request,
 
 void TenantDuty::BeforeAppend(Now now, const CommandRequest& /*command*/,
                               const std::vector<v1::MetadataRecord>& records) {
+  if (!records.empty() && records.front().has_tenant_revision()) {
+    upkeep_.NoteWrite(now.now, TenantId(records.front().tenant_revision().tenant_id()));
+  }
   if (records.empty() || !records.front().has_tenant()) {
     return;
   }

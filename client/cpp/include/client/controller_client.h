@@ -166,6 +166,10 @@ class ControllerClient {
                                               const CallOptions& call = {});
   Result<v1::ReadTenantResponse> ReadTenant(v1::ReadTenantRequest request,
                                             const CallOptions& call = {});
+  Result<v1::ListTenantChangesResponse> ListTenantChanges(v1::ListTenantChangesRequest request,
+                                                          const CallOptions& call = {});
+  Result<v1::UndoTenantResponse> UndoTenant(v1::UndoTenantRequest request,
+                                            const CallOptions& call = {});
   Result<v1::SetPolicyResponse> SetPolicy(v1::SetPolicyRequest request,
                                           const CallOptions& call = {});
   Result<v1::DeletePolicyResponse> DeletePolicy(v1::DeletePolicyRequest request,
