@@ -278,6 +278,8 @@ kvorumctl tenant alter patroni --max-bytes 512MiB --max-history-bytes 512MiB
 kvorumctl tenant list
 # Show a tenant's use and principals
 kvorumctl tenant describe patroni
+# Find the tenant that causes the most work
+kvorumctl tenant top
 # Find the prefixes and keys that fill a tenant
 kvorumctl tenant usage kubernetes --prefix /registry/
 # Show who changed a key

@@ -49,6 +49,7 @@ constexpr Noun kNouns[] = {
     {KVORUM_VERBS(AddSessionCommands)},
     {KVORUM_VERBS(AddLockCommands)},
     {KVORUM_VERBS(AddTenantCommands), v1::THING_KIND_TENANT},
+    {KVORUM_VERBS(AddTenantTopCommand)},
     {KVORUM_VERBS(AddTenantUsageCommand)},
     {KVORUM_VERBS(AddTenantHistoryCommand)},
     {KVORUM_VERBS(AddTenantUndoCommand)},

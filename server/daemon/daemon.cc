@@ -397,6 +397,7 @@ absl::Status Daemon::Listen() {
       runner_, metrics_, health_, *host_, security_,
       SuperUserCheckOf(config_.security, refusal_log_),
       [this] { return Diagnose(config_, host_->Describe(), Scrape().body); },
+      [this](const auto& request) { return AskTraffic(etcd_.get(), properties_.node_id, request); },
       [this](OverviewMaker::Done done) { overview_.AskOwn(std::move(done)); },
       config_.stream_stall_timeout, config_.request_forwarding, client_sockets_);
   KVORUM_RETURN_IF_ERROR(

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <optional>
 
+#include "server/base/status_macros.h"
 #include "server/config/listeners.h"
 #include "server/daemon/memory_limit.h"
 #include "server/offline/format.h"
@@ -50,6 +51,17 @@ std::unique_ptr<etcd::EtcdListener> MakeEtcdListener(const ServerConfig& config,
       runner, observer, RandomSeed());
 }
 
+absl::StatusOr<v1::DescribeTrafficResponse> AskTraffic(etcd::EtcdListener* listener, NodeId self,
+                                                       const v1::DescribeTrafficRequest& request) {
+  constexpr Duration kTrafficTimeout = std::chrono::milliseconds(500);
+  v1::DescribeTrafficResponse response;
+  if (listener != nullptr) {
+    KVORUM_ASSIGN_OR_RETURN(response, listener->DescribeTraffic(request, kTrafficTimeout));
+  }
+  response.set_node_id(self.value());
+  return response;
+}
+
 void AddEtcdMetrics(const etcd::EtcdListener::Numbers& numbers, MetricSnapshot& page) {
   using Seconds = std::chrono::duration<double>;
   using etcd::TenantActivity;
@@ -62,6 +74,9 @@ void AddEtcdMetrics(const etcd::EtcdListener::Numbers& numbers, MetricSnapshot& 
     }
   };
   add("kvorum_tenant_calls_total", &TenantActivity::calls);
+  add("kvorum_tenant_received_bytes_total", &TenantActivity::received_bytes);
+  add("kvorum_tenant_sent_bytes_total", &TenantActivity::sent_bytes);
+  add("kvorum_tenant_work_total", &TenantActivity::work);
   add("kvorum_tenant_refusals_total", &TenantActivity::refusals);
   add("kvorum_tenant_watches", &TenantActivity::watches);
   add("kvorum_tenant_cancelled_watches_total", &TenantActivity::cancelled_watches);

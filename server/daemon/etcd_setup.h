@@ -20,6 +20,10 @@ std::unique_ptr<etcd::EtcdListener> MakeEtcdListener(const ServerConfig& config,
                                                      NodeRunner& runner, RequestObserver& observer,
                                                      DenialObserver& denials);
 
+// Returns the tenants' traffic on `listener`, or none if that is null. It can block for a moment.
+absl::StatusOr<v1::DescribeTrafficResponse> AskTraffic(etcd::EtcdListener* listener, NodeId self,
+                                                       const v1::DescribeTrafficRequest& request);
+
 void AddEtcdMetrics(const etcd::EtcdListener::Numbers& numbers, MetricSnapshot& page);
 
 }  // namespace kvorum

@@ -45,8 +45,10 @@ std::vector<std::string> ServiceNames() {
 GrpcServer::GrpcServer(NodeRunner& runner, RequestObserver& observer, Health& health,
                        ClusterHost& cluster, std::shared_ptr<Security> security,
                        const SuperUserCheck& check_super_user,
-                       DiagnosisServiceImpl::Source diagnosis, OverviewServiceImpl::Source overview,
-                       Duration stall_timeout, bool forwards_requests, ClientSockets& sockets)
+                       DiagnosisServiceImpl::Source diagnosis,
+                       DiagnosisServiceImpl::TrafficSource traffic,
+                       OverviewServiceImpl::Source overview, Duration stall_timeout,
+                       bool forwards_requests, ClientSockets& sockets)
     : security_(std::move(security)),
       budgets_(runner.budgets()),
       stalls_(stall_timeout),
@@ -54,7 +56,7 @@ GrpcServer::GrpcServer(NodeRunner& runner, RequestObserver& observer, Health& he
                                    : nullptr),
       calls_(std::make_unique<UnaryCalls>(runner, observer, security_, stalls_, forwarder_.get())),
       cluster_(cluster, ListenerKind::kClients, security_, check_super_user),
-      diagnosis_(std::move(diagnosis), security_, check_super_user),
+      diagnosis_(std::move(diagnosis), std::move(traffic), security_, check_super_user),
       unary_(std::make_unique<ClientServices>(*calls_, ListenerKind::kClients)),
       forwarded_(std::make_unique<ClientServices>(*calls_, ListenerKind::kControllers)),
       pipeline_(runner, observer, security_, stalls_),

@@ -32,8 +32,9 @@ class GrpcServer {
  public:
   GrpcServer(NodeRunner& runner, RequestObserver& observer, Health& health, ClusterHost& cluster,
              std::shared_ptr<Security> security, const SuperUserCheck& check_super_user,
-             DiagnosisServiceImpl::Source diagnosis, OverviewServiceImpl::Source overview,
-             Duration stall_timeout, bool forwards_requests, ClientSockets& sockets);
+             DiagnosisServiceImpl::Source diagnosis, DiagnosisServiceImpl::TrafficSource traffic,
+             OverviewServiceImpl::Source overview, Duration stall_timeout, bool forwards_requests,
+             ClientSockets& sockets);
   ~GrpcServer();
   GrpcServer(const GrpcServer&) = delete;
   GrpcServer& operator=(const GrpcServer&) = delete;

@@ -36,7 +36,7 @@ WaitingServer::WaitingServer(WaitingHost& host, Health& health, std::shared_ptr<
     : security_(std::move(security)),
       cluster_(host, ListenerKind::kClients, security_, check_super_user),
       peer_cluster_(host, ListenerKind::kControllers, security_, check_super_user),
-      diagnosis_(std::move(diagnosis), security_, check_super_user),
+      diagnosis_(std::move(diagnosis), /*traffic=*/nullptr, security_, check_super_user),
       reflection_(
           {v1::ClusterService::service_full_name(), v1::DiagnosisService::service_full_name()}),
       client_refusals_(host),

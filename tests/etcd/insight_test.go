@@ -1,7 +1,9 @@
 package etcd_test
 
 import (
+	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -34,4 +36,66 @@ func TestUsageNamesTheLargestPrefixesAndKeys(t *testing.T) {
 	requireCtl(t, c, 0, `"bytes": 200298, "key_count": 2, .*"keys": \[\{[^{]*\}\]`,
 		"tenant", "usage", cluster.Tenant, "--prefix=/registry/p", "--limit=1", "-o=json")
 	requireCtl(t, c, 3, "no tenant other", "tenant", "usage", "other")
+}
+
+// Each case makes fewer calls than the tenant "chatty", but causes more work.
+func TestTopRanksTenantsByTheirCost(t *testing.T) {
+	t.Parallel()
+	for name, load := range map[string]func(t *testing.T, client *clientv3.Client){
+		"lists": func(t *testing.T, client *clientv3.Client) {
+			putMany(t, client, "/app/other/", 1000, "v")
+			for range 20 {
+				ok(client.Get(bounded(t), "/app/hot/", clientv3.WithRange("/b")))(t)
+			}
+		},
+		"values": func(t *testing.T, client *clientv3.Client) {
+			ok(client.Put(bounded(t), "/app/hot/key", strings.Repeat("v", 1_000_000)))(t)
+		},
+		"watches": func(t *testing.T, client *clientv3.Client) {
+			var watches []clientv3.WatchChan
+			for range 40 {
+				watches = append(watches, client.Watch(bounded(t), "/app/hot/key"))
+			}
+			for range 30 {
+				ok(client.Put(bounded(t), "/app/hot/key", "v"))(t)
+				for _, watch := range watches {
+					<-watch
+				}
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := cluster.Start(t, cluster.Options{Size: 1})
+			costly, chatty := addTenant(c, "costly"), addTenant(c, "chatty")
+			// A slow machine can take so long that the first calls have left the window.
+			cluster.Eventually(t, "the costly tenant is first", func() error {
+				for range 100 {
+					ok(chatty.Get(bounded(t), "key"))(t)
+				}
+				load(t, costly)
+				if top := c.Ctl("tenant", "top"); !regexp.MustCompile(`PREFIX\ncostly .* User:costly +/app/hot/\nchatty `).MatchString(top) {
+					return errors.New(top)
+				}
+				return nil
+			})
+		})
+	}
+}
+
+func TestTopAddsUpAllMembers(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{})
+	for _, member := range c.Members {
+		<-c.Client(clientv3.Config{Endpoints: cluster.URLs(member)}).Watch(bounded(t), "a/b", clientv3.WithCreatedNotify())
+	}
+	requireCtl(t, c, 0, `"watches": "3"`, "tenant", "top", "-o=json")
+	cluster.Eventually(t, "the details are shown", func() error {
+		ok(c.Client(clientv3.Config{}).Put(bounded(t), "a/b", "v"))(t)
+		if top := c.Ctl("tenant", "top", cluster.Tenant); !regexp.MustCompile(`(?s)\nUser:\S+ +100%.*\n127\.0\.0\.1 +100%.*\na/ `).MatchString(top) {
+			return errors.New(top)
+		}
+		return nil
+	})
+	requireCtl(t, c, 3, "no tenant other", "tenant", "top", "other")
 }

@@ -61,6 +61,7 @@ const std::map<std::string, Row> kAccessTable = {
      {"resources { resource { type: CONFIG_RESOURCE_TYPE_TOPIC name: 't' } }", kBrokers}},
     {"CredentialService/AlterUserScramCredentials", {"", kAdmin}},
     {"CredentialService/DescribeUserScramCredentials", {"", kBrokers}},
+    {"DiagnosisService/DescribeTraffic", {"", kAdmin}},
     {"DiagnosisService/Diagnose", {"", kAdmin}},
     {"EntryService/AlterLimits", {"", kAdmin}},
     {"EntryService/Delete", {"key: 'k'", kAdmin}},

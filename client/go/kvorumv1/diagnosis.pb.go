@@ -141,6 +141,273 @@ func (x *DiagnoseResponse) GetLog() []byte {
 	return nil
 }
 
+type DescribeTrafficRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Tenant        string                 `protobuf:"bytes,1,opt,name=tenant,proto3" json:"tenant,omitempty"`                            // empty for all
+	MaxDetails    int32                  `protobuf:"varint,2,opt,name=max_details,json=maxDetails,proto3" json:"max_details,omitempty"` // the number of users, addresses and prefixes for each tenant
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DescribeTrafficRequest) Reset() {
+	*x = DescribeTrafficRequest{}
+	mi := &file_kvorum_v1_diagnosis_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DescribeTrafficRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DescribeTrafficRequest) ProtoMessage() {}
+
+func (x *DescribeTrafficRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_diagnosis_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DescribeTrafficRequest.ProtoReflect.Descriptor instead.
+func (*DescribeTrafficRequest) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_diagnosis_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *DescribeTrafficRequest) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *DescribeTrafficRequest) GetMaxDetails() int32 {
+	if x != nil {
+		return x.MaxDetails
+	}
+	return 0
+}
+
+type DescribeTrafficResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	NodeId        int32                  `protobuf:"varint,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	Tenants       []*TenantTraffic       `protobuf:"bytes,2,rep,name=tenants,proto3" json:"tenants,omitempty"` // by name, without idle ones
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DescribeTrafficResponse) Reset() {
+	*x = DescribeTrafficResponse{}
+	mi := &file_kvorum_v1_diagnosis_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DescribeTrafficResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DescribeTrafficResponse) ProtoMessage() {}
+
+func (x *DescribeTrafficResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_diagnosis_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DescribeTrafficResponse.ProtoReflect.Descriptor instead.
+func (*DescribeTrafficResponse) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_diagnosis_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *DescribeTrafficResponse) GetNodeId() int32 {
+	if x != nil {
+		return x.NodeId
+	}
+	return 0
+}
+
+func (x *DescribeTrafficResponse) GetTenants() []*TenantTraffic {
+	if x != nil {
+		return x.Tenants
+	}
+	return nil
+}
+
+type TenantTraffic struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Tenant  string                 `protobuf:"bytes,1,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	Total   *TenantTraffic_Rates   `protobuf:"bytes,2,opt,name=total,proto3" json:"total,omitempty"`
+	Watches int64                  `protobuf:"varint,3,opt,name=watches,proto3" json:"watches,omitempty"`
+	// The costliest come first. Beyond 32 names in one list, the rates are lower bounds.
+	Users         []*TenantTraffic_Rates `protobuf:"bytes,4,rep,name=users,proto3" json:"users,omitempty"`
+	Addresses     []*TenantTraffic_Rates `protobuf:"bytes,5,rep,name=addresses,proto3" json:"addresses,omitempty"`
+	Prefixes      []*TenantTraffic_Rates `protobuf:"bytes,6,rep,name=prefixes,proto3" json:"prefixes,omitempty"` // of up to two parts that end with a slash
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantTraffic) Reset() {
+	*x = TenantTraffic{}
+	mi := &file_kvorum_v1_diagnosis_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantTraffic) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantTraffic) ProtoMessage() {}
+
+func (x *TenantTraffic) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_diagnosis_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantTraffic.ProtoReflect.Descriptor instead.
+func (*TenantTraffic) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_diagnosis_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *TenantTraffic) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *TenantTraffic) GetTotal() *TenantTraffic_Rates {
+	if x != nil {
+		return x.Total
+	}
+	return nil
+}
+
+func (x *TenantTraffic) GetWatches() int64 {
+	if x != nil {
+		return x.Watches
+	}
+	return 0
+}
+
+func (x *TenantTraffic) GetUsers() []*TenantTraffic_Rates {
+	if x != nil {
+		return x.Users
+	}
+	return nil
+}
+
+func (x *TenantTraffic) GetAddresses() []*TenantTraffic_Rates {
+	if x != nil {
+		return x.Addresses
+	}
+	return nil
+}
+
+func (x *TenantTraffic) GetPrefixes() []*TenantTraffic_Rates {
+	if x != nil {
+		return x.Prefixes
+	}
+	return nil
+}
+
+// Amounts per second, over the last 5 to 10 seconds.
+type TenantTraffic_Rates struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          []byte                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // of a user, an address or a prefix
+	Calls         float64                `protobuf:"fixed64,2,opt,name=calls,proto3" json:"calls,omitempty"`
+	ReceivedBytes float64                `protobuf:"fixed64,3,opt,name=received_bytes,json=receivedBytes,proto3" json:"received_bytes,omitempty"`
+	SentBytes     float64                `protobuf:"fixed64,4,opt,name=sent_bytes,json=sentBytes,proto3" json:"sent_bytes,omitempty"`
+	// Estimates the cost. A unit is about one key that is examined, or 256 bytes that are copied.
+	Work          float64 `protobuf:"fixed64,5,opt,name=work,proto3" json:"work,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TenantTraffic_Rates) Reset() {
+	*x = TenantTraffic_Rates{}
+	mi := &file_kvorum_v1_diagnosis_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantTraffic_Rates) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantTraffic_Rates) ProtoMessage() {}
+
+func (x *TenantTraffic_Rates) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_diagnosis_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantTraffic_Rates.ProtoReflect.Descriptor instead.
+func (*TenantTraffic_Rates) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_diagnosis_proto_rawDescGZIP(), []int{4, 0}
+}
+
+func (x *TenantTraffic_Rates) GetName() []byte {
+	if x != nil {
+		return x.Name
+	}
+	return nil
+}
+
+func (x *TenantTraffic_Rates) GetCalls() float64 {
+	if x != nil {
+		return x.Calls
+	}
+	return 0
+}
+
+func (x *TenantTraffic_Rates) GetReceivedBytes() float64 {
+	if x != nil {
+		return x.ReceivedBytes
+	}
+	return 0
+}
+
+func (x *TenantTraffic_Rates) GetSentBytes() float64 {
+	if x != nil {
+		return x.SentBytes
+	}
+	return 0
+}
+
+func (x *TenantTraffic_Rates) GetWork() float64 {
+	if x != nil {
+		return x.Work
+	}
+	return 0
+}
+
 var File_kvorum_v1_diagnosis_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_diagnosis_proto_rawDesc = "" +
@@ -153,9 +420,32 @@ const file_kvorum_v1_diagnosis_proto_rawDesc = "" +
 	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\x12\x1a\n" +
 	"\bsettings\x18\x04 \x01(\fR\bsettings\x12\x18\n" +
 	"\ametrics\x18\x05 \x01(\fR\ametrics\x12\x10\n" +
-	"\x03log\x18\x06 \x01(\fR\x03log2c\n" +
+	"\x03log\x18\x06 \x01(\fR\x03log\"Q\n" +
+	"\x16DescribeTrafficRequest\x12\x16\n" +
+	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x12\x1f\n" +
+	"\vmax_details\x18\x02 \x01(\x05R\n" +
+	"maxDetails\"f\n" +
+	"\x17DescribeTrafficResponse\x12\x17\n" +
+	"\anode_id\x18\x01 \x01(\x05R\x06nodeId\x122\n" +
+	"\atenants\x18\x02 \x03(\v2\x18.kvorum.v1.TenantTrafficR\atenants\"\xb5\x03\n" +
+	"\rTenantTraffic\x12\x16\n" +
+	"\x06tenant\x18\x01 \x01(\tR\x06tenant\x124\n" +
+	"\x05total\x18\x02 \x01(\v2\x1e.kvorum.v1.TenantTraffic.RatesR\x05total\x12\x18\n" +
+	"\awatches\x18\x03 \x01(\x03R\awatches\x124\n" +
+	"\x05users\x18\x04 \x03(\v2\x1e.kvorum.v1.TenantTraffic.RatesR\x05users\x12<\n" +
+	"\taddresses\x18\x05 \x03(\v2\x1e.kvorum.v1.TenantTraffic.RatesR\taddresses\x12:\n" +
+	"\bprefixes\x18\x06 \x03(\v2\x1e.kvorum.v1.TenantTraffic.RatesR\bprefixes\x1a\x8b\x01\n" +
+	"\x05Rates\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\fR\x04name\x12\x14\n" +
+	"\x05calls\x18\x02 \x01(\x01R\x05calls\x12%\n" +
+	"\x0ereceived_bytes\x18\x03 \x01(\x01R\rreceivedBytes\x12\x1d\n" +
+	"\n" +
+	"sent_bytes\x18\x04 \x01(\x01R\tsentBytes\x12\x12\n" +
+	"\x04work\x18\x05 \x01(\x01R\x04work2\xc9\x01\n" +
 	"\x10DiagnosisService\x12O\n" +
 	"\bDiagnose\x12\x1a.kvorum.v1.DiagnoseRequest\x1a\x1b.kvorum.v1.DiagnoseResponse\"\n" +
+	"\xda\xe2\x18\x02\b\x06\xe0\xe2\x18\x01\x12d\n" +
+	"\x0fDescribeTraffic\x12!.kvorum.v1.DescribeTrafficRequest\x1a\".kvorum.v1.DescribeTrafficResponse\"\n" +
 	"\xda\xe2\x18\x02\b\x06\xe0\xe2\x18\x01B6\n" +
 	"\tkvorum.v1B\tDiagnosisZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
@@ -171,19 +461,30 @@ func file_kvorum_v1_diagnosis_proto_rawDescGZIP() []byte {
 	return file_kvorum_v1_diagnosis_proto_rawDescData
 }
 
-var file_kvorum_v1_diagnosis_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
+var file_kvorum_v1_diagnosis_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_kvorum_v1_diagnosis_proto_goTypes = []any{
-	(*DiagnoseRequest)(nil),  // 0: kvorum.v1.DiagnoseRequest
-	(*DiagnoseResponse)(nil), // 1: kvorum.v1.DiagnoseResponse
+	(*DiagnoseRequest)(nil),         // 0: kvorum.v1.DiagnoseRequest
+	(*DiagnoseResponse)(nil),        // 1: kvorum.v1.DiagnoseResponse
+	(*DescribeTrafficRequest)(nil),  // 2: kvorum.v1.DescribeTrafficRequest
+	(*DescribeTrafficResponse)(nil), // 3: kvorum.v1.DescribeTrafficResponse
+	(*TenantTraffic)(nil),           // 4: kvorum.v1.TenantTraffic
+	(*TenantTraffic_Rates)(nil),     // 5: kvorum.v1.TenantTraffic.Rates
 }
 var file_kvorum_v1_diagnosis_proto_depIdxs = []int32{
-	0, // 0: kvorum.v1.DiagnosisService.Diagnose:input_type -> kvorum.v1.DiagnoseRequest
-	1, // 1: kvorum.v1.DiagnosisService.Diagnose:output_type -> kvorum.v1.DiagnoseResponse
-	1, // [1:2] is the sub-list for method output_type
-	0, // [0:1] is the sub-list for method input_type
-	0, // [0:0] is the sub-list for extension type_name
-	0, // [0:0] is the sub-list for extension extendee
-	0, // [0:0] is the sub-list for field type_name
+	4, // 0: kvorum.v1.DescribeTrafficResponse.tenants:type_name -> kvorum.v1.TenantTraffic
+	5, // 1: kvorum.v1.TenantTraffic.total:type_name -> kvorum.v1.TenantTraffic.Rates
+	5, // 2: kvorum.v1.TenantTraffic.users:type_name -> kvorum.v1.TenantTraffic.Rates
+	5, // 3: kvorum.v1.TenantTraffic.addresses:type_name -> kvorum.v1.TenantTraffic.Rates
+	5, // 4: kvorum.v1.TenantTraffic.prefixes:type_name -> kvorum.v1.TenantTraffic.Rates
+	0, // 5: kvorum.v1.DiagnosisService.Diagnose:input_type -> kvorum.v1.DiagnoseRequest
+	2, // 6: kvorum.v1.DiagnosisService.DescribeTraffic:input_type -> kvorum.v1.DescribeTrafficRequest
+	1, // 7: kvorum.v1.DiagnosisService.Diagnose:output_type -> kvorum.v1.DiagnoseResponse
+	3, // 8: kvorum.v1.DiagnosisService.DescribeTraffic:output_type -> kvorum.v1.DescribeTrafficResponse
+	7, // [7:9] is the sub-list for method output_type
+	5, // [5:7] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_diagnosis_proto_init() }
@@ -199,7 +500,7 @@ func file_kvorum_v1_diagnosis_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_diagnosis_proto_rawDesc), len(file_kvorum_v1_diagnosis_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   2,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -18,7 +18,8 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	DiagnosisService_Diagnose_FullMethodName = "/kvorum.v1.DiagnosisService/Diagnose"
+	DiagnosisService_Diagnose_FullMethodName        = "/kvorum.v1.DiagnosisService/Diagnose"
+	DiagnosisService_DescribeTraffic_FullMethodName = "/kvorum.v1.DiagnosisService/DescribeTraffic"
 )
 
 // DiagnosisServiceClient is the client API for DiagnosisService service.
@@ -30,6 +31,8 @@ const (
 type DiagnosisServiceClient interface {
 	// Returns settings, metrics and recent log lines, but no entries, configs, keys or credentials.
 	Diagnose(ctx context.Context, in *DiagnoseRequest, opts ...grpc.CallOption) (*DiagnoseResponse, error)
+	// Returns the recent traffic of the tenants on this controller's etcd listener.
+	DescribeTraffic(ctx context.Context, in *DescribeTrafficRequest, opts ...grpc.CallOption) (*DescribeTrafficResponse, error)
 }
 
 type diagnosisServiceClient struct {
@@ -50,6 +53,16 @@ func (c *diagnosisServiceClient) Diagnose(ctx context.Context, in *DiagnoseReque
 	return out, nil
 }
 
+func (c *diagnosisServiceClient) DescribeTraffic(ctx context.Context, in *DescribeTrafficRequest, opts ...grpc.CallOption) (*DescribeTrafficResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DescribeTrafficResponse)
+	err := c.cc.Invoke(ctx, DiagnosisService_DescribeTraffic_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // DiagnosisServiceServer is the server API for DiagnosisService service.
 // All implementations must embed UnimplementedDiagnosisServiceServer
 // for forward compatibility.
@@ -59,6 +72,8 @@ func (c *diagnosisServiceClient) Diagnose(ctx context.Context, in *DiagnoseReque
 type DiagnosisServiceServer interface {
 	// Returns settings, metrics and recent log lines, but no entries, configs, keys or credentials.
 	Diagnose(context.Context, *DiagnoseRequest) (*DiagnoseResponse, error)
+	// Returns the recent traffic of the tenants on this controller's etcd listener.
+	DescribeTraffic(context.Context, *DescribeTrafficRequest) (*DescribeTrafficResponse, error)
 	mustEmbedUnimplementedDiagnosisServiceServer()
 }
 
@@ -71,6 +86,9 @@ type UnimplementedDiagnosisServiceServer struct{}
 
 func (UnimplementedDiagnosisServiceServer) Diagnose(context.Context, *DiagnoseRequest) (*DiagnoseResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method Diagnose not implemented")
+}
+func (UnimplementedDiagnosisServiceServer) DescribeTraffic(context.Context, *DescribeTrafficRequest) (*DescribeTrafficResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method DescribeTraffic not implemented")
 }
 func (UnimplementedDiagnosisServiceServer) mustEmbedUnimplementedDiagnosisServiceServer() {}
 func (UnimplementedDiagnosisServiceServer) testEmbeddedByValue()                          {}
@@ -111,6 +129,24 @@ func _DiagnosisService_Diagnose_Handler(srv interface{}, ctx context.Context, de
 	return interceptor(ctx, in, info, handler)
 }
 
+func _DiagnosisService_DescribeTraffic_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DescribeTrafficRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DiagnosisServiceServer).DescribeTraffic(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DiagnosisService_DescribeTraffic_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DiagnosisServiceServer).DescribeTraffic(ctx, req.(*DescribeTrafficRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // DiagnosisService_ServiceDesc is the grpc.ServiceDesc for DiagnosisService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -121,6 +157,10 @@ var DiagnosisService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Diagnose",
 			Handler:    _DiagnosisService_Diagnose_Handler,
+		},
+		{
+			MethodName: "DescribeTraffic",
+			Handler:    _DiagnosisService_DescribeTraffic_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

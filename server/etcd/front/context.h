@@ -16,6 +16,7 @@
 #include "server/etcd/front/pending_writes.h"
 #include "server/etcd/front/ports.h"
 #include "server/etcd/front/scheduler.h"
+#include "server/etcd/front/traffic_meter.h"
 #include "server/etcd/front/watch_index.h"
 
 namespace kvorum::etcd {
@@ -24,7 +25,8 @@ class FrontCall;
 
 // This member's counters for one tenant.
 struct TenantCounters {
-  int64_t calls = 0;
+  Traffic traffic;
+  int64_t calls = 0;     // unlike those in `traffic`, they count from their start
   int64_t refusals = 0;  // for a limit
   int64_t watches = 0;
   int64_t cancelled_watches = 0;      // because they had fallen behind the history
@@ -59,6 +61,7 @@ struct Context {
   Budget login_budget;
   Budget snapshot_budget;
   std::map<TenantId, TenantCounters> counters;
+  TrafficMeter traffic;
   std::map<uint64_t, FrontCall*> calls;  // the unfinished ones, by serial number
   std::map<TenantId, ScanQueue> scans;   // without idle ones
   uint64_t last_serial = 0;

@@ -1,5 +1,6 @@
 #include "server/etcd/front/front.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "server/base/overloaded.h"
@@ -114,6 +115,7 @@ Front::~Front() {
 }
 
 void Front::Start() {
+  context_->traffic.Advance(context_->host.ReadClock().now);
   context_->host.RunAfter(kTickInterval, [this] { Tick(); });
 }
 
@@ -200,7 +202,10 @@ void Front::Tick() {
   if (was_stale_) {
     context_->writes.FailHeld();
   }
-  VisitCalls(*context_, [now](FrontCall& call) { call.OnTick(now); });
+  VisitCalls(*context_, [now](FrontCall& call) {
+    call.ReportTraffic();
+    call.OnTick(now);
+  });
   context_->reads.OnApplied(context_->member.view.provenance.end_offset);
   context_->leases.OnApplied(context_->member.view.provenance.end_offset);
   TrackRevisions(now);
@@ -234,11 +239,32 @@ std::vector<TenantActivity> Front::DescribeTenants() const {
   for (const auto& [name, id] : context_->member.view.tenants->by_name) {
     const TenantCounters& counters = context_->counters[id];
     const auto& times = counters.revision_times;
-    all.push_back({name, counters.calls, counters.refusals, counters.watches,
-                   counters.cancelled_watches,
-                   times.empty() ? Duration() : now - times.front().first});
+    all.push_back(
+        {name, counters.calls, counters.refusals, counters.watches, counters.cancelled_watches,
+         times.empty() ? Duration() : now - times.front().first, counters.traffic.received_bytes,
+         counters.traffic.sent_bytes, counters.traffic.work});
   }
   return all;
+}
+
+v1::DescribeTrafficResponse Front::DescribeTraffic(
+    const v1::DescribeTrafficRequest& request) const {
+  const TimePoint now = context_->host.ReadClock().now;
+  const auto max_details = static_cast<size_t>(std::max(request.max_details(), 0));
+  v1::DescribeTrafficResponse response;
+  for (const auto& [name, id] : context_->member.view.tenants->by_name) {
+    if (!request.tenant().empty() && request.tenant() != name) {
+      continue;
+    }
+    v1::TenantTraffic traffic;
+    traffic.set_tenant(name);
+    traffic.set_watches(context_->counters[id].watches);
+    context_->traffic.Describe(now, id, max_details, traffic);
+    if (traffic.total().work() > 0 || traffic.watches() > 0) {
+      *response.add_tenants() = std::move(traffic);
+    }
+  }
+  return response;
 }
 
 }  // namespace kvorum::etcd

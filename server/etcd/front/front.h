@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "kvorum/v1/diagnosis.pb.h"
 #include "server/base/random.h"
 #include "server/etcd/api/call.h"
 #include "server/etcd/front/ports.h"
@@ -23,6 +24,9 @@ struct TenantActivity {
   int64_t cancelled_watches = 0;
   // For how long this member has known the oldest revision in the history.
   Duration history_age = {};
+  int64_t received_bytes = 0;
+  int64_t sent_bytes = 0;
+  int64_t work = 0;
 };
 
 // Implements etcd's semantics on the committed images and the results that the node passes to it.
@@ -44,6 +48,7 @@ class Front final : public Service {
 
   const Member& member() const;
   std::vector<TenantActivity> DescribeTenants() const;
+  v1::DescribeTrafficResponse DescribeTraffic(const v1::DescribeTrafficRequest& request) const;
 
  private:
   void Tick();

@@ -6,6 +6,7 @@
 #include "server/base/check.h"
 #include "server/base/status_macros.h"
 #include "server/etcd/api/errors.h"
+#include "server/metadata/tenants/work.h"
 
 namespace kvorum::etcd {
 
@@ -23,7 +24,8 @@ FrontCall::FrontCall(Start start)
       serial_(++context_.last_serial),
       started_(context_.host.ReadClock().now),
       lease_(std::move(start.lease)),
-      sink_(&start.sink) {
+      sink_(&start.sink),
+      metered_(start.sink, traffic_) {
   context_.calls.emplace_hint(context_.calls.end(), serial_, this);
 }
 
@@ -35,7 +37,7 @@ FrontCall::~FrontCall() {
 
 CallSink& FrontCall::sink() const {
   KVORUM_CHECK(!has_ended(), "the call {} has ended", serial_);
-  return *sink_;
+  return metered_;
 }
 
 const tenants::Tenant& FrontCall::tenant() const {
@@ -101,10 +103,43 @@ void FrontCall::OnMessageStart(size_t size) {
 }
 
 void FrontCall::OnMessage(std::string_view message) {
+  // Large requests are writes, whose bytes are also forwarded, logged and replicated.
+  constexpr int64_t kWorkOfRequest = 30;
+  constexpr int64_t kCopiesOfRequest = 4;
+  traffic_.received_bytes += std::ssize(message);
+  traffic_.work += kWorkOfRequest + kCopiesOfRequest * tenants::WorkOfBytes(message.size());
   const std::shared_ptr<FrontCall> self = shared_from_this();
   if (const absl::Status status = Handle(message); !status.ok()) {
     Finish(status);
   }
+}
+
+void FrontCall::RunStep(int64_t& budget) {
+  const int64_t before = budget;
+  is_stepping_ = true;
+  Step(budget);
+  is_stepping_ = false;
+  traffic_.work += before - budget;
+  if (has_ended()) {
+    ReportTraffic();
+  }
+}
+
+void FrontCall::NoteKey(std::string_view key) {
+  const std::string_view prefix = TrafficPrefixOf(key);
+  if (prefix_.has_value() && *prefix_ != prefix) {
+    ReportTraffic();
+  }
+  prefix_ = prefix;
+}
+
+void FrontCall::ReportTraffic() {
+  if (grant_.tenant == kNoTenant || traffic_.work == 0) {
+    return;
+  }
+  const std::string_view prefix = prefix_.has_value() ? *prefix_ : std::string_view();
+  context_.traffic.Add(grant_.tenant, {grant_.principal, grant_.address, prefix}, traffic_);
+  context_.counters[grant_.tenant].traffic += std::exchange(traffic_, {});
 }
 
 void FrontCall::OnCancel() {
@@ -184,6 +219,9 @@ void FrontCall::End(absl::StatusCode code) {
   }
   context_.calls.erase(serial_);
   context_.host.OnCallEnded(method_, code, context_.host.ReadClock().now - started_);
+  if (!is_stepping_) {
+    ReportTraffic();
+  }
   OnEnded();
 }
 

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,6 +17,7 @@
 #include "server/base/one_way_flag.h"
 #include "server/etcd/api/call.h"
 #include "server/etcd/front/context.h"
+#include "server/etcd/front/metered_sink.h"
 #include "server/metadata/tenants/tenant.h"
 
 namespace kvorum::etcd {
@@ -45,6 +47,9 @@ class FrontCall : public Call, public Task, public std::enable_shared_from_this<
   void OnHalfClose() override {}
   void OnWritable() override { Schedule(); }
   void OnCancel() final;
+  void RunStep(int64_t& budget) final;
+  // Reports the traffic since the last report. A call does that itself when it ends.
+  void ReportTraffic();
 
   // Ends the call if it has lost its permission, or if this member can no longer serve it.
   void Review(TimePoint now);
@@ -84,6 +89,9 @@ class FrontCall : public Call, public Task, public std::enable_shared_from_this<
   Method method() const { return method_; }
   const Grant& grant() const { return grant_; }
   std::string_view owner() const;  // in the budgets
+
+  // Attributes the call's further traffic to the prefix of `key`, and also its first request.
+  void NoteKey(std::string_view key);
 
   // Changes what the call holds of its budget, or returns etcd's "too many requests".
   absl::Status Charge(Amount amount);
@@ -134,6 +142,10 @@ class FrontCall : public Call, public Task, public std::enable_shared_from_this<
   Budget::Lease lease_;
   Budget::Lease response_lease_;
   CallSink* sink_;
+  Traffic traffic_ = {.calls = 1};  // that is not reported yet
+  mutable MeteredSink metered_;
+  std::optional<std::string> prefix_;
+  bool is_stepping_ = false;
   OneWayFlag has_ended_;
   std::shared_ptr<OneWayFlag> write_cancelled_;       // null unless the call has sent a write
   std::shared_ptr<const tenants::Users> read_under_;  // null until CheckRead has succeeded

@@ -47,6 +47,7 @@ class RangeCall final : public ScanCall {
  private:
   absl::Status Handle(std::string_view message) override {
     KVORUM_RETURN_IF_ERROR(Parse(message, request_));
+    NoteKey(request_.key());
     KVORUM_RETURN_IF_ERROR(CheckForm(request_));
     if (method() == Method::kRangeStream) {
       if (request_.sort_order() != etcdserverpb::RangeRequest::NONE &&

@@ -23,7 +23,7 @@ bool Scheduler::Run() {
       const std::shared_ptr<Task> task = std::move(tasks.front());
       tasks.pop_front();
       task->is_scheduled_ = false;
-      task->Step(budget);
+      task->RunStep(budget);
     }
     if (queue->second.empty()) {
       queues_.erase(queue);

@@ -16,6 +16,8 @@ class Task {
   // Does work until `budget` is used up, and subtracts it, in the units of work.h. A task with more
   // to do schedules itself again.
   virtual void Step(int64_t& /*budget*/) {}
+  // The scheduler calls this, so that a task can measure its steps.
+  virtual void RunStep(int64_t& budget) { Step(budget); }
 
  private:
   friend class Scheduler;

@@ -13,6 +13,21 @@
 namespace kvorum::etcd {
 namespace {
 
+std::string_view FirstKeyOf(const etcdserverpb::TxnRequest& txn) {
+  if (!txn.compare().empty()) {
+    return txn.compare(0).key();
+  }
+  if (txn.success().empty()) {
+    return {};
+  }
+  const etcdserverpb::RequestOp& first = txn.success(0);
+  if (first.has_request_put()) {
+    return first.request_put().key();
+  }
+  return first.has_request_range() ? first.request_range().key()
+                                   : first.request_delete_range().key();
+}
+
 // Put and DeleteRange are a transaction of one operation. One that can only read is decided on this
 // member, by the same code as on the leader.
 class TxnCall final : public ScanCall {
@@ -33,6 +48,7 @@ class TxnCall final : public ScanCall {
       KVORUM_RETURN_IF_ERROR(Charge({1, message.size() + items * kBytesPerItem}));
       KVORUM_RETURN_IF_ERROR(Parse(message, txn_));
     }
+    NoteKey(FirstKeyOf(txn_));
     const FrontConfig& config = context().member.config;
     KVORUM_RETURN_IF_ERROR(CheckForm(txn_, config.max_txn_operations));
     if (OnlyReads(txn_)) {

@@ -47,6 +47,7 @@ class WatchCall final : public FrontCall {
       } else if (next_notified_.has_value() && context().watches.IsCurrent(grant().tenant)) {
         NotifyNext(budget);
       } else if (!marked_.empty()) {
+        NoteKey(marked_.begin()->second->key);
         events_.emplace(*marked_.begin()->second, FragmentBytes());
       } else {
         HoldResponse(0);
@@ -158,6 +159,7 @@ class WatchCall final : public FrontCall {
 
   absl::Status Create(const etcdserverpb::WatchCreateRequest& request) {
     using Request = etcdserverpb::WatchCreateRequest;
+    NoteKey(request.key());
     Watch watch{.id = request.watch_id(),
                 .serial = ++context().last_serial,
                 .key = request.key().empty() ? std::string(1, '\0') : request.key(),

@@ -1,6 +1,7 @@
 #include "server/etcd/listener/etcd_listener.h"
 
 #include <algorithm>
+#include <future>
 #include <iterator>
 #include <map>
 #include <optional>
@@ -10,6 +11,7 @@
 #include "server/base/status_macros.h"
 #include "server/base/worker_pool.h"
 #include "server/etcd/listener/port_opener.h"
+#include "server/runtime/await.h"
 #include "server/runtime/clock.h"
 
 namespace kvorum::etcd {
@@ -63,6 +65,13 @@ class EtcdListener::Loop final : public CommitListener, private Backend, private
   Numbers numbers() const {
     const MutexLock lock(mutex_);
     return {server_.numbers(), activity_};
+  }
+
+  std::future<v1::DescribeTrafficResponse> AskTraffic(const v1::DescribeTrafficRequest& request) {
+    const auto answer = std::make_shared<std::promise<v1::DescribeTrafficResponse>>();
+    std::future<v1::DescribeTrafficResponse> future = answer->get_future();
+    server_.Post([this, answer, request] { answer->set_value(front_.DescribeTraffic(request)); });
+    return future;
   }
 
   // CommitListener, on the node loop.
@@ -195,5 +204,13 @@ absl::Status EtcdListener::Listen(const std::string& address) { return loop_->Li
 void EtcdListener::Stop() { loop_->Stop(); }
 
 EtcdListener::Numbers EtcdListener::numbers() const { return loop_->numbers(); }
+
+absl::StatusOr<v1::DescribeTrafficResponse> EtcdListener::DescribeTraffic(
+    const v1::DescribeTrafficRequest& request, Duration timeout) {
+  if (auto answer = Await(loop_->AskTraffic(request), std::chrono::steady_clock::now() + timeout)) {
+    return *std::move(answer);
+  }
+  return absl::UnavailableError("the etcd listener is busy or stopping; try again");
+}
 
 }  // namespace kvorum::etcd

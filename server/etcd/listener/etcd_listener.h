@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "server/etcd/front/front.h"
 #include "server/etcd/listener/server.h"
 #include "server/runtime/node_runner.h"
@@ -34,6 +35,9 @@ class EtcdListener {
   void Stop();
 
   Numbers numbers() const;  // any thread
+  // Blocks until the loop answers, for at most `timeout`. Any thread but that loop.
+  absl::StatusOr<v1::DescribeTrafficResponse> DescribeTraffic(
+      const v1::DescribeTrafficRequest& request, Duration timeout);
 
  private:
   class Loop;

@@ -16,23 +16,34 @@ namespace kvorum::rpc {
 // by a server; called on gRPC's threads.
 class DiagnosisServiceImpl final
     : public RawMethods<v1::DiagnosisService::Service,
-                        v1::DiagnosisService::WithRawCallbackMethod_Diagnose> {
+                        v1::DiagnosisService::WithRawCallbackMethod_Diagnose,
+                        v1::DiagnosisService::WithRawCallbackMethod_DescribeTraffic> {
  public:
   // Called on the service's own thread, so it may block.
   using Source = std::function<v1::DiagnoseResponse()>;
+  using TrafficSource =
+      std::function<absl::StatusOr<v1::DescribeTrafficResponse>(const v1::DescribeTrafficRequest&)>;
 
-  DiagnosisServiceImpl(Source source, std::shared_ptr<Security> security,
+  // `traffic` is null on a controller that has no cluster.
+  DiagnosisServiceImpl(Source source, TrafficSource traffic, std::shared_ptr<Security> security,
                        SuperUserCheck check_super_user)
       : source_(std::move(source)),
+        traffic_(std::move(traffic)),
         security_(std::move(security)),
         check_super_user_(std::move(check_super_user)) {}
 
   grpc::ServerUnaryReactor* Diagnose(grpc::CallbackServerContext* context,
                                      const grpc::ByteBuffer* request,
                                      grpc::ByteBuffer* response) override;
+  grpc::ServerUnaryReactor* DescribeTraffic(grpc::CallbackServerContext* context,
+                                            const grpc::ByteBuffer* request,
+                                            grpc::ByteBuffer* response) override;
 
  private:
+  absl::Status Admit(grpc::CallbackServerContext& context, const char* method) const;
+
   const Source source_;
+  const TrafficSource traffic_;
   const std::shared_ptr<Security> security_;
   const SuperUserCheck check_super_user_;
   WorkerPool worker_{1};  // last, because its tasks use the other members
