@@ -47,18 +47,28 @@ JsonObject UsageJson(const v1::ListEntryNamespacesResponse::Namespace& usage) {
 
 Inventory::Result ListSessionsPage(const MetadataImage& image, std::string_view query,
                                    const InventoryLimits& limits) {
-  KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters, UrlQuery::Parse(query, {"from"}));
+  KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters,
+                          UrlQuery::Parse(query, {"search", "sort", "from"}));
+  KVORUM_ASSIGN_OR_RETURN(const std::string_view sort,
+                          parameters.Choice("sort", {"entries", "ttl"}));
   const std::string_view from = parameters.Text("from");
   const std::optional<Uuid> first = from.empty() ? Uuid() : Uuid::Parse(from);
   if (!first.has_value()) {
     return absl::InvalidArgumentError("The parameter from must be the `next` of a previous page.");
   }
+  const NameSearch search(parameters.Text("search"));
   const auto& sessions = image.sessions().sessions;
-  ListPage page(limits);
+  ListPage page(limits, /*is_ranked=*/!sort.empty());
   for (auto it = sessions.lower_bound(*first); it != sessions.end(); ++it) {
+    const v1::SessionRecord& session = *it->value;
+    const int64_t score = sort == "entries"
+                              ? image.entries().UsageOfSession(session.session_id()).count
+                              : session.ttl_ms();
     if (!page.Offer(
-            true, [&] { return SessionJson(image, *it->value); },
-            [&] { return it->value->session_id(); })) {
+            search.Matches(session.session_id()) || search.Matches(session.description()) ||
+                search.Matches(session.principal()),
+            [&] { return SessionJson(image, session); }, [&] { return session.session_id(); },
+            static_cast<double>(score))) {
       break;
     }
   }
@@ -67,20 +77,26 @@ Inventory::Result ListSessionsPage(const MetadataImage& image, std::string_view 
 
 Inventory::Result ListLocksPage(const MetadataImage& image, std::string_view query,
                                 const InventoryLimits& limits) {
-  KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters, UrlQuery::Parse(query, {"from"}));
+  KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters,
+                          UrlQuery::Parse(query, {"search", "sort", "from"}));
+  KVORUM_ASSIGN_OR_RETURN(const std::string_view sort, parameters.Choice("sort", {"newest"}));
   const std::string_view from = parameters.Text("from");  // "namespace/key"
   const size_t slash = from.find('/');
   if (!from.empty() && slash == std::string_view::npos) {
     return absl::InvalidArgumentError("The parameter from must be the `next` of a previous page.");
   }
+  const NameSearch search(parameters.Text("search"));
   const auto& locks = image.entries().locks;
-  ListPage page(limits);
+  ListPage page(limits, /*is_ranked=*/!sort.empty());
   for (auto it = locks.lower_bound(EntryKey{from.substr(0, slash), from.substr(slash + 1)});
        it != locks.end(); ++it) {
     const StoredEntry& entry = *it->value;
     if (!page.Offer(
-            true, [&] { return LockJson(image, entry); },
-            [&] { return EntryResourceName(entry.namespace_(), entry.key()); })) {
+            search.Matches(entry.key()) || search.Matches(entry.namespace_()) ||
+                search.Matches(entry.session_id()),
+            [&] { return LockJson(image, entry); },
+            [&] { return EntryResourceName(entry.namespace_(), entry.key()); },
+            static_cast<double>(entry.lock_number()))) {
       break;
     }
   }
@@ -89,13 +105,19 @@ Inventory::Result ListLocksPage(const MetadataImage& image, std::string_view que
 
 Inventory::Result ListNamespacesPage(const MetadataImage& image, std::string_view query,
                                      const InventoryLimits& limits) {
-  KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters, UrlQuery::Parse(query, {"from"}));
+  KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters,
+                          UrlQuery::Parse(query, {"search", "sort", "from"}));
+  KVORUM_ASSIGN_OR_RETURN(const std::string_view sort,
+                          parameters.Choice("sort", {"entries", "size"}));
+  const NameSearch search(parameters.Text("search"));
   const auto& usage = image.entries().usage;
-  ListPage page(limits);
+  ListPage page(limits, /*is_ranked=*/!sort.empty());
   for (auto it = usage.lower_bound(parameters.Text("from")); it != usage.end(); ++it) {
     if (!page.Offer(
-            true, [&] { return UsageJson(DescribeNamespace(image, it->key, it->value)); },
-            [&] { return it->key; })) {
+            search.Matches(it->key),
+            [&] { return UsageJson(DescribeNamespace(image, it->key, it->value)); },
+            [&] { return it->key; },
+            static_cast<double>(sort == "size" ? it->value.bytes : it->value.count))) {
       break;
     }
   }

@@ -120,10 +120,17 @@ v1::HealthReport HealthOf(const v1::GetOverviewResponse& overview) {
 }
 
 ClusterOverview::ClusterOverview(NodeRunner& runner, NodeId self,
-                                 std::shared_ptr<rpc::Security> security, InventoryAccess access)
+                                 std::shared_ptr<rpc::Security> security, InventoryAccess access,
+                                 TrafficSource traffic)
     : self_(self),
       security_(std::move(security)),
-      own_([&runner, self, access] { return MakeOwnOverview(runner, self, access); }),
+      own_([&runner, self, access, traffic = std::move(traffic)] {
+        Overview own = MakeOwnOverview(runner, self, access);
+        if (absl::StatusOr<v1::DescribeTrafficResponse> found = traffic(); found.ok()) {
+          own.mutable_controllers(0)->mutable_traffic()->Swap(found->mutable_tenants());
+        }
+        return own;
+      }),
       shown_([this] { return Make(); }) {}
 
 v1::GetOverviewResponse ClusterOverview::Make() {

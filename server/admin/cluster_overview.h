@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 
 #include "absl/status/statusor.h"
@@ -20,9 +21,12 @@ v1::HealthReport HealthOf(const v1::GetOverviewResponse& overview);
 // composition root. Thread-safe.
 class ClusterOverview {
  public:
+  // Returns the totals of the tenants' traffic on this controller. It may block for a moment.
+  using TrafficSource = std::function<absl::StatusOr<v1::DescribeTrafficResponse>()>;
+
   // `runner` must outlive this object and be started before the first request.
   ClusterOverview(NodeRunner& runner, NodeId self, std::shared_ptr<rpc::Security> security,
-                  InventoryAccess access);
+                  InventoryAccess access, TrafficSource traffic);
 
   // Passes this controller's own overview to `done`, for another controller. Does not block.
   void AskOwn(OverviewMaker::Done done) { own_.Ask(std::move(done)); }

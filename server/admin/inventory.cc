@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstring>
 #include <optional>
 #include <string>
 #include <utility>
@@ -21,31 +20,6 @@ namespace kvorum {
 namespace {
 
 constexpr size_t kMaxNameBytes = 300;
-
-// Finds a substring in linear time, ignoring ASCII case.
-class Search {
- public:
-  explicit Search(std::string_view text) : text_(Lower(text)) {}
-
-  bool Matches(std::string_view name) const {
-    if (text_.empty()) {
-      return true;
-    }
-    const std::string lower = Lower(name);
-    return ::memmem(lower.data(), lower.size(), text_.data(), text_.size()) != nullptr;
-  }
-
- private:
-  static std::string Lower(std::string_view text) {
-    std::string lower(text);
-    for (char& c : lower) {
-      c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-    }
-    return lower;
-  }
-
-  const std::string text_;
-};
 
 using TraitFilter = std::optional<PartitionTrait>;  // nullopt matches everything
 
@@ -172,7 +146,7 @@ Inventory::Result Inventory::ListTopics(std::string_view query) const {
                           UrlQuery::Parse(query, {"search", "filter", "broker", "from"}));
   KVORUM_ASSIGN_OR_RETURN(const TraitFilter filter, ParseFilter(parameters.Text("filter")));
   KVORUM_ASSIGN_OR_RETURN(const int32_t broker, parameters.Number("broker", -1));
-  const Search search(parameters.Text("search"));
+  const NameSearch search(parameters.Text("search"));
   ListPage page(limits_);
   for (auto it = topics_.by_name.lower_bound(parameters.Text("from")); it != topics_.by_name.end();
        ++it) {
@@ -260,13 +234,14 @@ JsonObject Inventory::BrokerJson(const Broker& broker) const {
 Inventory::Result Inventory::ListBrokers(std::string_view query) const {
   KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters, UrlQuery::Parse(query, {"search", "from"}));
   KVORUM_ASSIGN_OR_RETURN(const int32_t first, parameters.Number("from", 0));
-  const Search search(parameters.Text("search"));
+  const NameSearch search(parameters.Text("search"));
   ListPage page(limits_);
   for (auto it = brokers_.brokers.lower_bound(BrokerId(first)); it != brokers_.brokers.end();
        ++it) {
     const Broker& broker = *it->value;
     const auto id = [&] { return std::to_string(broker.id.value()); };
     const bool matches = search.Matches(id()) || search.Matches(HostOf(broker)) ||
+                         (access_ != InventoryAccess::kRestricted && search.Matches(broker.name)) ||
                          (access_ == InventoryAccess::kFull && search.Matches(broker.rack));
     const auto row = [&] { return BrokerJson(broker); };
     if (!page.Offer(matches, row, id)) {

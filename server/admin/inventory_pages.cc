@@ -48,8 +48,14 @@ absl::StatusOr<std::string> AnswerInventory(NodeRunner& runner, const ImageQuery
 
 Inventory::Result RefuseClientList(const InventorySource& /*source*/, std::string_view /*query*/) {
   return absl::NotFoundError(
-      "The web UI does not list clients or tenants when authorization is on, because it has no "
+      "The web UI does not list clients when authorization is on, because it has no "
       "authentication. Use kvorumctl instead.");
+}
+
+// Asks the other controllers only if there are tenants. After a failure, no traffic is shown.
+v1::GetOverviewResponse OverviewForTenants(const MetadataImage& image, ClusterOverview& overview) {
+  return image.tenants().by_name.empty() ? v1::GetOverviewResponse()
+                                         : overview.Get().value_or(v1::GetOverviewResponse());
 }
 
 }  // namespace
@@ -61,7 +67,8 @@ InventoryAccess InventoryAccessOf(const ServerConfig& config) {
   return config.http_page_owners ? InventoryAccess::kOwners : InventoryAccess::kRestricted;
 }
 
-void AddInventoryPages(NodeRunner& runner, const ServerConfig& config, HttpEndpoint::Pages& pages) {
+void AddInventoryPages(NodeRunner& runner, ClusterOverview& overview, const ServerConfig& config,
+                       HttpEndpoint::Pages& pages) {
   const InventoryAccess access = InventoryAccessOf(config);
   const auto serve = [&](const std::string& path, const ImageQuery& query) {
     pages[path] = JsonPage(NamesOf(config), [&runner, query](std::string_view parameters) {
@@ -87,15 +94,18 @@ void AddInventoryPages(NodeRunner& runner, const ServerConfig& config, HttpEndpo
   add_clients("/api/subscribers", [&runner](const auto& /*source*/, auto query) {
     return ListSubscribersPage(runner.publisher(), query);
   });
-  add_clients("/api/tenants",
-              [](const auto& source, auto query) { return ListTenantsPage(*source.image, query); });
-  add_clients("/api/tenant", [](const auto& source, auto query) {
-    return DescribeTenantPage(*source.image, query);
+  serve("/api/tenants", [&overview](const auto& source, auto query) {
+    return ListTenantsPage(*source.image, OverviewForTenants(*source.image, overview), query);
   });
-  serve("/api/counts", [access](const auto& source, auto query) -> Inventory::Result {
+  serve("/api/tenant", [&overview, access](const auto& source, auto query) {
+    return DescribeTenantPage(*source.image, OverviewForTenants(*source.image, overview), access,
+                              query);
+  });
+  serve("/api/counts", [&overview, access](const auto& source, auto query) -> Inventory::Result {
     KVORUM_ASSIGN_OR_RETURN(JsonObject counts,
                             Inventory(*source.image, source.nodes, access).Counts(query));
-    return AddStoreSummary(std::move(counts), *source.image, access);
+    return AddStoreSummary(std::move(counts), *source.image,
+                           OverviewForTenants(*source.image, overview), access);
   });
   add("/api/topics", &Inventory::ListTopics);
   add("/api/topic", &Inventory::DescribeTopic);

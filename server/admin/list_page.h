@@ -1,5 +1,8 @@
 #pragma once
 
+#include <algorithm>
+#include <cstring>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -9,22 +12,58 @@
 
 namespace kvorum {
 
-// Collects one page of a list and enforces the limits.
+// Finds a substring in linear time, ignoring ASCII case.
+class NameSearch {
+ public:
+  explicit NameSearch(std::string_view text) : text_(Lower(text)) {}
+
+  bool Matches(std::string_view name) const {
+    if (text_.empty()) {
+      return true;
+    }
+    const std::string lower = Lower(name);
+    return ::memmem(lower.data(), lower.size(), text_.data(), text_.size()) != nullptr;
+  }
+
+ private:
+  static std::string Lower(std::string_view text) {
+    std::string lower(text);
+    for (char& c : lower) {
+      c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+    }
+    return lower;
+  }
+
+  const std::string text_;
+};
+
+// Collects one page of a list and enforces the limits. A ranked page has the items with the highest
+// scores instead of the first ones.
 class ListPage {
  public:
-  explicit ListPage(const InventoryLimits& limits) : limits_(limits) {}
+  explicit ListPage(const InventoryLimits& limits, bool is_ranked = false)
+      : limits_(limits), is_ranked_(is_ranked) {}
 
   // Examines one item, and adds `row()` if it matches. Returns false if the page ended before this
   // item, in which case `cursor()` is where the next page starts. A full page continues to the
   // next match, so that the last page is not empty.
   template <typename Row, typename Cursor>
-  bool Offer(bool matches, Row row, Cursor cursor) {
-    if (++examined_ > limits_.max_examined || (matches && rows_.size() == limits_.page_size)) {
+  bool Offer(bool matches, Row row, Cursor cursor, double score = 0) {
+    if (++examined_ > limits_.max_examined ||
+        (matches && !is_ranked_ && rows_.size() == limits_.page_size)) {
       next_ = cursor();
       return false;
     }
-    if (matches) {
-      rows_.push_back(row());
+    is_cut_ = is_cut_ || (matches && rows_.size() == limits_.page_size);
+    const auto place =
+        std::ranges::upper_bound(scores_, is_ranked_ ? score : 0, std::greater()) - scores_.begin();
+    if (matches && static_cast<size_t>(place) < limits_.page_size) {
+      scores_.insert(scores_.begin() + place, is_ranked_ ? score : 0);
+      rows_.insert(rows_.begin() + place, row());
+    }
+    if (rows_.size() > limits_.page_size) {
+      scores_.pop_back();
+      rows_.pop_back();
     }
     return true;
   }
@@ -34,12 +73,18 @@ class ListPage {
     if (!next_.empty()) {
       json.String("next", next_);
     }
+    if (is_cut_) {
+      json.Bool("isCut", true);
+    }
     return json;
   }
 
  private:
   const InventoryLimits limits_;
+  const bool is_ranked_;
+  bool is_cut_ = false;  // a ranked page has left out a match
   size_t examined_ = 0;
+  std::vector<double> scores_;  // of the rows, in descending order
   std::vector<JsonObject> rows_;
   std::string next_;
 };

@@ -81,6 +81,9 @@ int HttpStatusOf(const absl::Status& error) {
 }  // namespace
 
 std::string OverviewJson(v1::GetOverviewResponse overview) {
+  for (v1::GetOverviewResponse::Controller& controller : *overview.mutable_controllers()) {
+    controller.clear_traffic();  // the views of tenants add it up
+  }
   std::string json = ToJson(overview);
   while (json.size() > kMaxJsonBytes) {
     Halve(*overview.mutable_brokers());

@@ -1,5 +1,7 @@
 #include "server/admin/tenant_lists.h"
 
+#include <algorithm>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,13 +15,61 @@
 namespace kvorum {
 namespace {
 
-constexpr size_t kTenantsOnFirstPage = 10;
+constexpr size_t kTenantsOnFirstPage = 5;
 
-JsonObject TenantJson(const tenants::Tenant& tenant) {
+// The sums of one tenant's traffic on one or more controllers.
+struct TenantLoad {
+  double calls = 0;
+  double received_bytes = 0;
+  double sent_bytes = 0;
+  double work = 0;
+  int64_t watches = 0;
+
+  void Add(const v1::TenantTraffic& traffic) {
+    calls += traffic.total().calls();
+    received_bytes += traffic.total().received_bytes();
+    sent_bytes += traffic.total().sent_bytes();
+    work += traffic.total().work();
+    watches += traffic.watches();
+  }
+};
+
+// Adds up the traffic of all controllers. It borrows the overview.
+class TenantLoads {
+ public:
+  explicit TenantLoads(const v1::GetOverviewResponse& overview) {
+    for (const v1::GetOverviewResponse::Controller& controller : overview.controllers()) {
+      for (const v1::TenantTraffic& traffic : controller.traffic()) {
+        by_name_[traffic.tenant()].Add(traffic);
+        all_work_ += traffic.total().work();
+      }
+    }
+  }
+
+  TenantLoad Of(std::string_view name) const {
+    const auto found = by_name_.find(name);
+    return found == by_name_.end() ? TenantLoad() : found->second;
+  }
+
+  JsonObject ToJson(const TenantLoad& load) const {
+    return JsonObject()
+        .Real("callRate", load.calls)
+        .Real("receivedRate", load.received_bytes)
+        .Real("sentRate", load.sent_bytes)
+        .Real("workShare", all_work_ > 0 ? load.work / all_work_ : 0)
+        .Number("watchCount", load.watches);
+  }
+
+ private:
+  std::map<std::string_view, TenantLoad> by_name_;
+  double all_work_ = 0;
+};
+
+JsonObject TenantJson(const tenants::Tenant& tenant, const TenantLoads& loads) {
   const v1::TenantRecord& settings = *tenant.settings;
   const tenants::Keyspace& keyspace = tenant.keyspace;
   // Revisions are strings, because JavaScript's numbers have only 53 bits.
-  return JsonObject()
+  return loads.ToJson(loads.Of(settings.name()))
       .String("name", settings.name())
       .String("state", v1::TenantState_Name(settings.state()))
       .String("revision", std::to_string(keyspace.revision().value()))
@@ -32,31 +82,84 @@ JsonObject TenantJson(const tenants::Tenant& tenant) {
       .Number("maxLeaseCount", settings.max_leases());
 }
 
-ListPage CollectTenants(const TenantsImage& image, std::string_view from,
+double TenantScore(const tenants::Tenant& tenant, const TenantLoad& load, std::string_view sort) {
+  const auto bytes = static_cast<double>(tenant.keyspace.bytes());
+  if (sort == "used") {
+    return bytes / static_cast<double>(tenant.settings->max_bytes());
+  }
+  return sort == "size" ? bytes : load.work;
+}
+
+ListPage CollectTenants(const TenantsImage& image, const TenantLoads& loads,
+                        const NameSearch& search, std::string_view sort, std::string_view from,
                         const InventoryLimits& limits) {
-  ListPage page(limits);
+  ListPage page(limits, /*is_ranked=*/!sort.empty());
   for (auto it = image.by_name.lower_bound(from); it != image.by_name.end(); ++it) {
+    const tenants::Tenant& tenant = *image.Find(it->value);
     if (!page.Offer(
-            true, [&] { return TenantJson(*image.Find(it->value)); }, [&] { return it->key; })) {
+            search.Matches(it->key), [&] { return TenantJson(tenant, loads); },
+            [&] { return it->key; }, TenantScore(tenant, loads.Of(it->key), sort))) {
       break;
     }
   }
   return page;
 }
 
-}  // namespace
-
-Inventory::Result ListTenantsPage(const MetadataImage& image, std::string_view query,
-                                  const InventoryLimits& limits) {
-  KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters, UrlQuery::Parse(query, {"from"}));
-  return CollectTenants(image.tenants(), parameters.Text("from"), limits).ToJson("tenants");
+// Returns the controllers with an etcd listener, each with the tenant's traffic there.
+std::vector<JsonObject> TenantMembersJson(const TenantsImage& image,
+                                          const v1::TenantRecord& settings,
+                                          const v1::GetOverviewResponse& overview,
+                                          bool shows_urls) {
+  const TenantLoads loads(overview);
+  std::map<int32_t, TenantLoad> by_node;
+  for (const v1::GetOverviewResponse::Controller& controller : overview.controllers()) {
+    TenantLoad& load = by_node[controller.node_id()];
+    for (const v1::TenantTraffic& traffic : controller.traffic()) {
+      if (traffic.tenant() == settings.name()) {
+        load.Add(traffic);
+      }
+    }
+  }
+  std::vector<JsonObject> members;
+  for (const auto& [node_id, member] : image.members) {
+    const bool answers = by_node.contains(node_id);
+    members.push_back(
+        loads.ToJson(by_node[node_id])
+            .Number("nodeId", node_id)
+            .Bool("answers", answers)
+            .String("url", shows_urls ? member.UrlOfPort(std::max(settings.port(), 0)) : ""));
+  }
+  return members;
 }
 
-Inventory::Result DescribeTenantPage(const MetadataImage& image, std::string_view query) {
+}  // namespace
+
+Inventory::Result ListTenantsPage(const MetadataImage& image,
+                                  const v1::GetOverviewResponse& overview, std::string_view query,
+                                  const InventoryLimits& limits) {
+  KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters,
+                          UrlQuery::Parse(query, {"search", "sort", "from"}));
+  KVORUM_ASSIGN_OR_RETURN(const std::string_view sort,
+                          parameters.Choice("sort", {"used", "size", "work"}));
+  return CollectTenants(image.tenants(), TenantLoads(overview),
+                        NameSearch(parameters.Text("search")), sort, parameters.Text("from"),
+                        limits)
+      .ToJson("tenants");
+}
+
+Inventory::Result DescribeTenantPage(const MetadataImage& image,
+                                     const v1::GetOverviewResponse& overview,
+                                     InventoryAccess access, std::string_view query) {
   KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters, UrlQuery::Parse(query, {"name"}));
   const tenants::Tenant* tenant = image.tenants().FindByName(parameters.Text("name"));
   if (tenant == nullptr) {
     return absl::NotFoundError("There is no such tenant.");
+  }
+  JsonObject json = TenantJson(*tenant, TenantLoads(overview));
+  json.Objects("members", TenantMembersJson(image.tenants(), *tenant->settings, overview,
+                                            /*shows_urls=*/access == InventoryAccess::kFull));
+  if (access != InventoryAccess::kFull) {
+    return json;
   }
   std::vector<JsonObject> bindings;
   for (const v1::TenantBinding& binding : tenant->settings->bindings()) {
@@ -67,12 +170,12 @@ Inventory::Result DescribeTenantPage(const MetadataImage& image, std::string_vie
                            .Bool("hasPassword", binding.has_password()));
   }
   const int64_t compacted = tenant->keyspace.compacted().value();
-  return TenantJson(*tenant)
-      .String("compactedRevision", compacted > 0 ? std::to_string(compacted) : "")
+  return json.String("compactedRevision", compacted > 0 ? std::to_string(compacted) : "")
       .Objects("bindings", bindings);
 }
 
-JsonObject AddStoreSummary(JsonObject json, const MetadataImage& image, InventoryAccess access) {
+JsonObject AddStoreSummary(JsonObject json, const MetadataImage& image,
+                           const v1::GetOverviewResponse& overview, InventoryAccess access) {
   const auto store = DescribeStore(image);
   json.Number("entryCount", store.entry_count())
       .Number("maxEntryCount", store.max_entry_count())
@@ -80,11 +183,19 @@ JsonObject AddStoreSummary(JsonObject json, const MetadataImage& image, Inventor
       .Number("maxSizeBytes", store.max_size_bytes())
       .Number("sessionCount", static_cast<int64_t>(image.sessions().sessions.size()))
       .Number("tenantCount", static_cast<int64_t>(image.tenants().by_name.size()));
-  if (access != InventoryAccess::kFull) {
-    return json;
+  std::vector<JsonObject> members;
+  for (const auto& [node_id, member] : image.tenants().members) {
+    members.push_back(JsonObject().String("url", member.url));
   }
-  return CollectTenants(image.tenants(), "", {.page_size = kTenantsOnFirstPage})
-      .ToJson("tenants", std::move(json));
+  if (access == InventoryAccess::kFull) {
+    json.Objects("etcdMembers", members);
+  }
+  const TenantLoads loads(overview);
+  const auto first = [&](std::string_view sort) {
+    return CollectTenants(image.tenants(), loads, NameSearch(""), sort, "",
+                          {.page_size = kTenantsOnFirstPage});
+  };
+  return first("work").ToJson("busiestTenants", first("used").ToJson("tenants", std::move(json)));
 }
 
 }  // namespace kvorum

@@ -72,6 +72,16 @@ std::string_view UrlQuery::Text(std::string_view name) const {
   return found == values_.end() ? std::string_view() : found->second;
 }
 
+absl::StatusOr<std::string_view> UrlQuery::Choice(
+    std::string_view name, std::initializer_list<std::string_view> choices) const {
+  const std::string_view text = Text(name);
+  if (text.empty() || std::ranges::count(choices, text) > 0) {
+    return text;
+  }
+  return absl::InvalidArgumentError(
+      fmt::format("The parameter {} must be one of: {}.", name, fmt::join(choices, ", ")));
+}
+
 absl::StatusOr<int32_t> UrlQuery::Number(std::string_view name, int32_t absent) const {
   if (Text(name).empty()) {
     return absent;

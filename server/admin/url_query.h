@@ -23,6 +23,9 @@ class UrlQuery {
   std::string_view Text(std::string_view name) const;
   // Returns `absent` if the parameter is absent or empty.
   absl::StatusOr<int32_t> Number(std::string_view name, int32_t absent) const;
+  // Returns InvalidArgument unless the parameter is absent, empty or one of `choices`.
+  absl::StatusOr<std::string_view> Choice(std::string_view name,
+                                          std::initializer_list<std::string_view> choices) const;
 
  private:
   std::map<std::string, std::string, std::less<>> values_;

@@ -239,7 +239,8 @@ Daemon::Daemon(ServerConfig config, MetaProperties properties, std::unique_ptr<C
       observers_(raft_observer_, health_),
       runner_(static_cast<size_t>(config_.request_queue_max)),
       peers_(runner_, &ResolveHost, security_),
-      overview_(runner_, properties_.node_id, security_, InventoryAccessOf(config_)) {}
+      overview_(runner_, properties_.node_id, security_, InventoryAccessOf(config_),
+                [this] { return AskTraffic(etcd_.get(), properties_.node_id, {}); }) {}
 
 Daemon::StartResult Daemon::Start(const ServerConfig& config, const MetaProperties& properties,
                                   std::shared_ptr<ControllerHost> host) {
@@ -443,7 +444,7 @@ absl::Status Daemon::ListenForHttp() {
       {"/metrics", [this](const auto&) { return Scrape(); }}};
   if (HasHttpPage(config_)) {
     AddPage([this] { return overview_.Get(); }, NamesOf(config_), pages);
-    AddInventoryPages(runner_, config_, pages);
+    AddInventoryPages(runner_, overview_, config_, pages);
   }
   KVORUM_ASSIGN_OR_RETURN(http_,
                           HttpEndpoint::Start(config_.http_listener->ToString(), std::move(pages)));

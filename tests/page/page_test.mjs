@@ -324,11 +324,12 @@ test('where rights count there is a page only if the settings say so', async () 
     }
     const shown = await open(open_[0]);
     await shown.getByText('User:admin').first().waitFor();
-    await shown.getByText('This cluster has 1 tenant.').waitFor();
-    assert.doesNotMatch((await request(open_[0], {path: '/api/counts'})).body, /shop/);
+    await shown.locator('#tenants').getByText('shop').waitFor();
+    const tenant = JSON.parse((await request(open_[0], {path: '/api/tenant?name=shop'})).body);
+    assert.deepEqual([tenant.keyCount, tenant.bindings], [0, undefined]);
     await inspect('secured', shown);
     for (const route of ['/api/topics', '/api/topic?name=orders', '/api/reassignments', '/api/sessions', '/api/locks', '/api/subscribers',
-      '/api/namespaces', '/api/tenants', '/api/tenant?name=shop']) {
+      '/api/namespaces']) {
       assert.match((await request(open_[0], {path: route})).body, /when authorization is on/, route);
     }
     await shown.getByRole('link', {name: 'Topics', exact: true}).click();
@@ -494,6 +495,6 @@ test('the console works with 10,000 topics and 100 brokers', async () => {
 });
 
 test('the first page shows the store and the tenants, but no key or value', async () => {
-  const show = async (node) => { await page?.close(); page = await open(node); };
+  const show = async (node) => { await page?.close(); page = await open(node); return page; };
   await testTenants(programs, {show, sees, follow, go, request, inspectBothWidths});
 });

@@ -788,6 +788,7 @@ type GetOverviewResponse_Controller struct {
 	Release       string                 `protobuf:"bytes,2,opt,name=release,proto3" json:"release,omitempty"`                                     // "0.1.0"
 	DiskSizeBytes int64                  `protobuf:"varint,3,opt,name=disk_size_bytes,json=diskSizeBytes,proto3" json:"disk_size_bytes,omitempty"` // of the file system of its data-dir; 0: not measured
 	DiskFreeBytes int64                  `protobuf:"varint,4,opt,name=disk_free_bytes,json=diskFreeBytes,proto3" json:"disk_free_bytes,omitempty"`
+	Traffic       []*TenantTraffic       `protobuf:"bytes,5,rep,name=traffic,proto3" json:"traffic,omitempty"` // only the totals; not in /api/overview
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -850,11 +851,18 @@ func (x *GetOverviewResponse_Controller) GetDiskFreeBytes() int64 {
 	return 0
 }
 
+func (x *GetOverviewResponse_Controller) GetTraffic() []*TenantTraffic {
+	if x != nil {
+		return x.Traffic
+	}
+	return nil
+}
+
 var File_kvorum_v1_overview_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_overview_proto_rawDesc = "" +
 	"\n" +
-	"\x18kvorum/v1/overview.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x17kvorum/v1/balance.proto\x1a\x1bkvorum/v1/maintenance.proto\x1a\x16kvorum/v1/quorum.proto\x1a\x15kvorum/v1/retry.proto\"-\n" +
+	"\x18kvorum/v1/overview.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x17kvorum/v1/balance.proto\x1a\x19kvorum/v1/diagnosis.proto\x1a\x1bkvorum/v1/maintenance.proto\x1a\x16kvorum/v1/quorum.proto\x1a\x15kvorum/v1/retry.proto\"-\n" +
 	"\x12GetOverviewRequest\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x05R\x06nodeId\"\xfb\x03\n" +
 	"\fHealthReport\x124\n" +
@@ -875,7 +883,7 @@ const file_kvorum_v1_overview_proto_rawDesc = "" +
 	"\x04area\x18\x02 \x01(\tR\x04area\x12\x12\n" +
 	"\x04text\x18\x03 \x01(\tR\x04text\x12\x10\n" +
 	"\x03fix\x18\x04 \x01(\tR\x03fix\x12\x12\n" +
-	"\x04kind\x18\x05 \x01(\tR\x04kind\"\xc1\x0f\n" +
+	"\x04kind\x18\x05 \x01(\tR\x04kind\"\xf5\x0f\n" +
 	"\x13GetOverviewResponse\x12\x17\n" +
 	"\atime_ms\x18\x01 \x01(\x03R\x06timeMs\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x12\"\n" +
@@ -930,13 +938,14 @@ const file_kvorum_v1_overview_proto_rawDesc = "" +
 	"\amissing\x18\x04 \x03(\x05R\amissing\x1a:\n" +
 	"\x05Voter\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x05R\x06nodeId\x12\x18\n" +
-	"\aproblem\x18\x02 \x01(\tR\aproblem\x1a\x8f\x01\n" +
+	"\aproblem\x18\x02 \x01(\tR\aproblem\x1a\xc3\x01\n" +
 	"\n" +
 	"Controller\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x05R\x06nodeId\x12\x18\n" +
 	"\arelease\x18\x02 \x01(\tR\arelease\x12&\n" +
 	"\x0fdisk_size_bytes\x18\x03 \x01(\x03R\rdiskSizeBytes\x12&\n" +
-	"\x0fdisk_free_bytes\x18\x04 \x01(\x03R\rdiskFreeBytes2k\n" +
+	"\x0fdisk_free_bytes\x18\x04 \x01(\x03R\rdiskFreeBytes\x122\n" +
+	"\atraffic\x18\x05 \x03(\v2\x18.kvorum.v1.TenantTrafficR\atraffic2k\n" +
 	"\x0fOverviewService\x12X\n" +
 	"\vGetOverview\x12\x1d.kvorum.v1.GetOverviewRequest\x1a\x1e.kvorum.v1.GetOverviewResponse\"\n" +
 	"\xda\xe2\x18\x02\b\x05\xe0\xe2\x18\x01B5\n" +
@@ -970,6 +979,7 @@ var file_kvorum_v1_overview_proto_goTypes = []any{
 	(*DescribeQuorumResponse)(nil),         // 10: kvorum.v1.DescribeQuorumResponse
 	(*CommitSummary)(nil),                  // 11: kvorum.v1.CommitSummary
 	(*BalanceStatus)(nil),                  // 12: kvorum.v1.BalanceStatus
+	(*TenantTraffic)(nil),                  // 13: kvorum.v1.TenantTraffic
 }
 var file_kvorum_v1_overview_proto_depIdxs = []int32{
 	4,  // 0: kvorum.v1.HealthReport.quorum:type_name -> kvorum.v1.HealthReport.Area
@@ -984,13 +994,14 @@ var file_kvorum_v1_overview_proto_depIdxs = []int32{
 	2,  // 9: kvorum.v1.GetOverviewResponse.health:type_name -> kvorum.v1.HealthReport
 	12, // 10: kvorum.v1.GetOverviewResponse.balance:type_name -> kvorum.v1.BalanceStatus
 	0,  // 11: kvorum.v1.GetOverviewResponse.Broker.state:type_name -> kvorum.v1.GetOverviewResponse.Broker.State
-	1,  // 12: kvorum.v1.OverviewService.GetOverview:input_type -> kvorum.v1.GetOverviewRequest
-	3,  // 13: kvorum.v1.OverviewService.GetOverview:output_type -> kvorum.v1.GetOverviewResponse
-	13, // [13:14] is the sub-list for method output_type
-	12, // [12:13] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	13, // 12: kvorum.v1.GetOverviewResponse.Controller.traffic:type_name -> kvorum.v1.TenantTraffic
+	1,  // 13: kvorum.v1.OverviewService.GetOverview:input_type -> kvorum.v1.GetOverviewRequest
+	3,  // 14: kvorum.v1.OverviewService.GetOverview:output_type -> kvorum.v1.GetOverviewResponse
+	14, // [14:15] is the sub-list for method output_type
+	13, // [13:14] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_overview_proto_init() }
@@ -1000,6 +1011,7 @@ func file_kvorum_v1_overview_proto_init() {
 	}
 	file_kvorum_v1_access_proto_init()
 	file_kvorum_v1_balance_proto_init()
+	file_kvorum_v1_diagnosis_proto_init()
 	file_kvorum_v1_maintenance_proto_init()
 	file_kvorum_v1_quorum_proto_init()
 	file_kvorum_v1_retry_proto_init()

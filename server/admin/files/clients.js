@@ -1,11 +1,13 @@
 // Renders the store, namespaces, sessions, locks and subscribers.
 import {facts, note, section, summary, table} from './dom.js';
 import {NONE, bytes, count, digits, duration, limited, use} from './format.js';
-import {emptyText, link, pager} from './route.js';
+import {emptyText, link, pager, sorter} from './route.js';
 import {usageBar} from './status.js';
 
 // A list has its own view for later pages, because a URL holds one cursor.
-const more = (view, route, next) => (route.view === view ? pager(route, next) : next && summary(link(view, {from: next}, `More ${view}`)));
+const more = (view, route, next) => (route.view === view ? pager(route, next) : next && summary(link(view, {from: next, search: route.parameters.search}, `More ${view}`)));
+
+const noMatch = ({parameters}, next, text) => summary(emptyText(next, parameters.search ? 'Nothing matches.' : text));
 
 const entriesText = ({entryCount, maxEntryCount}) => limited(digits, entryCount, maxEntryCount);
 const sizeText = ({sizeBytes, maxSizeBytes}) => limited(bytes, sizeBytes, maxSizeBytes);
@@ -22,7 +24,8 @@ export function storeSection(counts) {
 }
 
 export function namespacesSection(store, route) {
-  return section('namespaces', 'Namespaces', summary(`The store holds ${entriesText(store)} entries, and ${sizeText(store)}.`), table([
+  return section('namespaces', 'Namespaces', summary(`The store holds ${entriesText(store)} entries, and ${sizeText(store)}.`),
+      sorter('namespaces', route, [['', 'by name'], ['entries', 'most entries'], ['size', 'largest']], store), table([
     ['Namespace', 'name', ({name}) => name || '(default)'],
     ['Entries', 'wide number', entriesText],
     ['Size', 'wide number', sizeText],
@@ -30,22 +33,25 @@ export function namespacesSection(store, route) {
   ], store.namespaces), more('namespaces', route, store.next));
 }
 
-export function sessionsSection({sessions, next}, route) {
-  return section('sessions', 'Sessions', table([
+export function sessionsSection(page, route) {
+  const {sessions, next} = page;
+  const orders = [['', 'by ID'], ['entries', 'most entries'], ['ttl', 'longest TTL']];
+  return section('sessions', 'Sessions', sorter('sessions', route, orders, page), table([
     ['Session', 'name', ({sessionId, description}) => [sessionId, note(description)]],
     ['Principal', 'wide', ({principal}) => principal || NONE],
     ['TTL', 'number', ({ttlMs}) => duration(ttlMs)],
     ['Entries', 'number', ({entryCount}) => digits(entryCount)],
     ['Waiting for', 'name', ({awaitedLock}) => awaitedLock || NONE],
-  ], sessions) || summary('No sessions are open.'), more('sessions', route, next));
+  ], sessions) || noMatch(route, next, 'No sessions are open.'), more('sessions', route, next));
 }
 
-export function locksSection({locks, next}, route) {
-  return section('locks', 'Locks', table([
+export function locksSection(page, route) {
+  const {locks, next} = page;
+  return section('locks', 'Locks', sorter('locks', route, [['', 'by name'], ['newest', 'newest']], page), table([
     ['Lock', 'name', ({namespace, key}) => [key, note(namespace)]],
     ['Holder', 'name', ({sessionId, description}) => [sessionId, note(description)]],
     ['Fencing token', 'wide number', ({token}) => token],
-  ], locks) || summary(emptyText(next, 'No locks are held.')), more('locks', route, next));
+  ], locks) || noMatch(route, next, 'No locks are held.'), more('locks', route, next));
 }
 
 export function subscribersSection({subscribers, subscriberCount}) {

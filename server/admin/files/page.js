@@ -18,6 +18,7 @@ const currentView = () => VIEWS.get(currentRoute().view) || VIEWS.get('overview'
 let latest = null;  // {overview, counts, receivedAt, earlierEndOffset}
 let loadCount = 0;
 let searchTimer = 0;
+let savedScroll;  // to which the next view returns, after Back or Forward
 
 // Returns the parsed response, or throws an error whose message can be shown.
 async function get(url) {
@@ -43,7 +44,7 @@ function showBanner() {
   byId('banner').className = banner.style;
   patch(byId('banner'), bannerContent(banner));
   patch(byId('cluster'), cluster ? `Kvorum cluster ${cluster}` : 'Kvorum');
-  document.title = `${banner.title} – ${cluster || 'Kvorum'}`;
+  document.title = `${currentView().title(currentRoute().parameters)} – ${banner.title} – ${cluster || 'Kvorum'}`;
 }
 
 function showNavigation() {
@@ -72,6 +73,10 @@ function lagNotice([response]) {
 function showView({responses, error}) {
   patch(byId('view'), error ? el('p', {class: 'notice', role: 'status'}, error.message)
       : [lagNotice(responses), currentView().render(responses, {...latest, route: currentRoute()})]);
+  if (savedScroll !== undefined) {
+    window.scrollTo(0, savedScroll);
+    savedScroll = undefined;
+  }
 }
 
 async function loadView() {
@@ -114,8 +119,10 @@ function search() {
 function navigate() {
   clearTimeout(searchTimer);
   searchBox.value = currentRoute().parameters.search || '';
+  savedScroll = history.state?.scrollY;
+  showBanner();
   const tabs = byId('tabs');
-  if (tabs.getBoundingClientRect().top < 0) {
+  if (savedScroll === undefined && tabs.getBoundingClientRect().top < 0) {
     tabs.scrollIntoView();
   }
   loadView();
@@ -126,6 +133,9 @@ searchBox.addEventListener('input', () => {
   searchTimer = setTimeout(search, SEARCH_DELAY_MS);
 });
 byId('search').addEventListener('submit', (event) => event.preventDefault());
+// The browser would restore the position before the view has loaded.
+history.scrollRestoration = 'manual';
+document.addEventListener('click', ({target}) => target.closest('a') && history.replaceState({scrollY: window.scrollY}, ''));
 window.addEventListener('hashchange', navigate);
 navigate();
 poll();

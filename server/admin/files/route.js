@@ -1,5 +1,5 @@
 // Keeps the current view and its parameters in the URL fragment, such as #topic?name=orders.
-import {el} from './dom.js';
+import {el, summary} from './dom.js';
 
 const previousCursors = new Map();  // from the URL of a page to the cursor of the page before it
 
@@ -30,6 +30,17 @@ export function pager({view, parameters}, next) {
   const step = (label, isEnabled, from) => el('a', {href: isEnabled && href(view, page(from))}, label);
   return (parameters.from || next) && el('nav', {class: 'pager', 'aria-label': 'Pages'},
       step('First', parameters.from, ''), step('Previous', previous !== undefined, previous), step('Next', next, next));
+}
+
+// Returns links that sort a list. An order is [the value of the `sort` parameter, its label].
+export function sorter(view, route, orders, {isCut}) {
+  const {search, sort} = route.parameters;
+  const choice = ([order, label]) => el('a', {
+    href: href(view, {search, sort: order}),
+    'aria-current': order === (sort || '') && 'true',
+  }, label);
+  return [el('nav', {class: 'filters', 'aria-label': `Order of ${view}`}, orders.map(choice)),
+          isCut && summary('Showing only the first 50 in this order.')];
 }
 
 // Returns the text for a page without rows. It has a cursor if the server reached its work limit.

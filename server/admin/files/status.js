@@ -56,8 +56,7 @@ export function countTiles(overview, counts) {
   const topics = counts.listsTopics !== false && 'topics';
   const faults = (label, value, style, filter) => tile(label, digits(value), number(value) > 0 && style, topics, {filter});
   const unavailable = number(overview.unavailableBrokerCount);
-  return [
-    tile('Fault tolerance', known(overview.health?.quorum.fault_tolerance)),
+  const ofBrokers = [
     tile('Brokers', digits(overview.brokerCount), '', 'brokers'),
     tile('Unavailable brokers', digits(unavailable), unavailable > 0 && 'bad', 'brokers'),
     tile('Topics', known(counts.topicCount), '', topics),
@@ -65,6 +64,13 @@ export function countTiles(overview, counts) {
     faults('Offline partitions', overview.leaderlessPartitionCount, 'bad', 'offline'),
     faults('Under-replicated', overview.underReplicatedPartitionCount, 'warn', 'under-replicated'),
     tile('Reassigning', known(counts.reassigningPartitionCount), '', !counts.restricted && 'reassignments'),
+  ];
+  return [
+    tile('Fault tolerance', known(overview.health?.quorum.fault_tolerance)),
+    number(overview.brokerCount) + number(overview.partitionCount) > 0 && ofBrokers,
+    counts.tenantCount > 0 && tile('Tenants', digits(counts.tenantCount), '', 'tenants'),
+    counts.entryCount > 0 && tile('Entries', digits(counts.entryCount), '', !counts.restricted && 'clients'),
+    counts.sessionCount > 0 && tile('Sessions', digits(counts.sessionCount), '', !counts.restricted && 'sessions'),
   ];
 }
 

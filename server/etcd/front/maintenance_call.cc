@@ -89,13 +89,7 @@ class MaintenanceCall final : public FrontCall {
     const EtcdMember self{member.config.url, member.config.port_offset};
     const EtcdMember* found =
         node == member.config.node_id ? &self : member.view.tenants->members.Find(node.value());
-    if (found == nullptr || grant().port == 0) {
-      return found == nullptr ? "" : found->url;
-    }
-    return found->port_offset.has_value()
-               ? fmt::format("{}:{}", found->url.substr(0, found->url.rfind(':')),
-                             grant().port + *found->port_offset)
-               : "";
+    return found == nullptr ? "" : found->UrlOfPort(grant().port);
   }
 
   void ReportMembers() {

@@ -260,6 +260,15 @@ void TenantsImage::DropPortOffsets() {
   }
 }
 
+std::string EtcdMember::UrlOfPort(int32_t port) const {
+  if (port == 0) {
+    return url;
+  }
+  return port_offset.has_value()
+             ? fmt::format("{}:{}", url.substr(0, url.rfind(':')), port + *port_offset)
+             : "";
+}
+
 v1::EtcdMemberRecord EtcdMember::ToRecord(int32_t node_id) const {
   v1::EtcdMemberRecord record;
   record.set_node_id(node_id);

@@ -41,6 +41,9 @@ struct EtcdMember {
   std::string url;
   std::optional<int32_t> port_offset = std::nullopt;
 
+  // Returns the URL of a tenant's own port, or of the main one if `port` is 0. It is empty if the
+  // member does not serve such ports.
+  std::string UrlOfPort(int32_t port) const;
   v1::EtcdMemberRecord ToRecord(int32_t node_id) const;
   friend bool operator==(const EtcdMember&, const EtcdMember&) = default;
 };

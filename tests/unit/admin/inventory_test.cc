@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "server/admin/list_page.h"
+
 namespace kvorum {
 namespace {
 
@@ -44,6 +46,18 @@ std::vector<std::string> Pages(const Inventory& inventory, InventoryMethod query
     from = (*page.mutable_fields())["next"].string_value();
   } while (!from.empty() && pages.size() < 20);
   return pages;
+}
+
+TEST(ListPageTest, ARankedPageKeepsTheHighestScoresInOrder) {
+  ListPage page({.page_size = 2}, /*is_ranked=*/true);
+  int index = 0;
+  for (const double score : {1, 5, 9, 5, 7, 2}) {
+    ++index;
+    EXPECT_TRUE(page.Offer(
+        /*matches=*/score != 9, [&] { return JsonObject().Number("n", index); },
+        [] { return std::string(); }, score));
+  }
+  EXPECT_EQ(page.ToJson("rows").ToString(), R"({"rows":[{"n":5},{"n":2}],"isCut":true})");
 }
 
 class InventoryTest : public ::testing::Test {
