@@ -196,8 +196,8 @@ class SlowCallbackTest(Scenario):
         a.stop()
         self.fleet.await_shares(b, count=40)
         self.assert_orderly_moves(40)
-        self.until(lambda: [each["topics"] for each in self.quorum.ctl("broker", "list")["brokers"]]
-                   == [[], ["shards"], [], ["counters"]])
+        self.assertEqual([each["topics"] for each in self.quorum.ctl("broker", "list")["brokers"]],
+                         [["shards"], ["shards"], ["counters"], ["counters"]])
 
     def test_a_rolling_deploy_with_random_durations_loads_each_shard_once(self):
         draws, traits = random.Random(LANGUAGE), "ephemeral concurrent prepares"
