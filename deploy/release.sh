@@ -2,9 +2,9 @@
 # Builds the release artifacts: the archive, Debian packages, the image, the Python and Java libraries,
 # checksums, and release notes with the user-visible changes and the steps to upgrade and roll back.
 #   1. Set the version in CMakeLists.txt, client/java/{,pulsar/}pom.xml and deploy/helm/kvorum/Chart.yaml.
-#   2. git tag -a v0.6.0 --cleanup=whitespace -F FILE    FILE lists the changes, in Markdown
-#   3. deploy/release.sh [--without-image] [DIR]      at that tag; default: build/release-0.6.0
-#   4. git push origin v0.6.0 client/go/v0.6.0        step 3 creates the second tag, for the Go module
+#   2. git tag -a v0.7.0 --cleanup=whitespace -F FILE    FILE lists the changes, in Markdown
+#   3. deploy/release.sh [--without-image] [DIR]      at that tag; default: build/release-0.7.0
+#   4. git push origin v0.7.0 client/go/v0.7.0        step 3 creates the second tag, for the Go module
 set -euo pipefail
 caller_dir=$PWD
 cd "$(dirname "$0")/.."

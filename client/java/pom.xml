@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>kvorum</groupId>
   <artifactId>kvorum-client</artifactId>
-  <version>0.6.0</version>
+  <version>0.7.0</version>
   <name>Kvorum client</name>
   <description>The Java client of Kvorum, a metadata quorum, with its generated messages</description>
   <licenses>

@@ -4,7 +4,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>kvorum</groupId>
   <artifactId>kvorum-pulsar</artifactId>
-  <version>0.6.0</version>
+  <version>0.7.0</version>
   <name>Kvorum provider for Apache Pulsar</name>
   <description>A metadata store for Apache Pulsar and its bookies, on Kvorum</description>
   <licenses>
