@@ -20,6 +20,12 @@ constexpr int32_t kConnectionWindowBytes = 16 << 20;
 // The session stops reading above this number of unsent control frames.
 constexpr size_t kMaxQueuedFrames = 10'000;
 constexpr size_t kFrameHeaderBytes = 9;
+// Go's gRPC client measures the bandwidth with this ping. It sends one after every response unless
+// the previous one is unanswered, so prompt answers double the packets of small calls.
+constexpr uint8_t kBandwidthPing[] = {2, 4, 16, 16, 9, 14, 7, 7};
+// That ping is answered at the next tick, or before this much output, which is well below the
+// client's first window. Its window therefore grows in time for a large response.
+constexpr size_t kBytesPerBandwidthPing = size_t{16} << 10;
 
 class Http2Session final : public Session {
  public:
@@ -64,6 +70,9 @@ class Http2Session final : public Session {
 
   void Produce(std::string& out) override {
     out_ = &out;
+    if (bytes_since_answer_ + shared_.queued_bytes >= kBytesPerBandwidthPing) {
+      AnswerBandwidthPing();
+    }
     while (out.size() < kMaxUnsentBytes) {
       const uint8_t* data = nullptr;
       const auto size = nghttp2_session_mem_send(shared_.h2, &data);
@@ -75,6 +84,7 @@ class Http2Session final : public Session {
       }
       out.append(reinterpret_cast<const char*>(data), static_cast<size_t>(size));
     }
+    bytes_since_answer_ += out.size();
     // If the connection could take more, the remaining bytes wait for their streams' own windows.
     const bool is_congested =
         out.size() >= kMaxUnsentBytes || nghttp2_session_get_remote_window_size(shared_.h2) <= 0;
@@ -91,6 +101,9 @@ class Http2Session final : public Session {
     const Limits& limits = context_.limits;
     if (has_failed_) {
       return;
+    }
+    if (AnswerBandwidthPing()) {
+      context_.on_output();
     }
     if (head_timer_.HasExpired(now, limits.head)) {
       return Fail(TookTooLong("the request head", limits.head));
@@ -133,6 +146,7 @@ class Http2Session final : public Session {
     KVORUM_CHECK(nghttp2_option_new(&options) == 0, "nghttp2 is out of memory");
     nghttp2_option_set_no_auto_window_update(options, 1);
     nghttp2_option_set_no_closed_streams(options, 1);
+    nghttp2_option_set_no_auto_ping_ack(options, 1);
     // nghttp2 would refuse the `:authority` of etcd's client 3.5.0, which is "#initially=[URL]".
     // OnHeader checks the fields instead.
     nghttp2_option_set_no_http_messaging(options, 1);
@@ -215,6 +229,9 @@ class Http2Session final : public Session {
 
   int OnFrameReceived(const nghttp2_frame* frame) {
     head_timer_.Stop();
+    if (frame->hd.type == NGHTTP2_PING && (frame->hd.flags & NGHTTP2_FLAG_ACK) == 0) {
+      OnPing(frame->ping);
+    }
     if (IsRequestHead(*frame)) {
       OpenStream(frame->hd.stream_id);
     }
@@ -224,6 +241,25 @@ class Http2Session final : public Session {
       }
     }
     return 0;
+  }
+
+  void OnPing(const nghttp2_ping& ping) {
+    AnswerBandwidthPing();  // answers keep their order
+    if (std::ranges::equal(ping.opaque_data, kBandwidthPing)) {
+      owes_answer_ = true;
+    } else {
+      nghttp2_submit_ping(shared_.h2, NGHTTP2_FLAG_ACK, ping.opaque_data);
+    }
+  }
+
+  // Returns false if no such ping is waiting.
+  bool AnswerBandwidthPing() {
+    if (!std::exchange(owes_answer_, false)) {
+      return false;
+    }
+    nghttp2_submit_ping(shared_.h2, NGHTTP2_FLAG_ACK, kBandwidthPing);
+    bytes_since_answer_ = 0;
+    return true;
   }
 
   void OpenStream(int32_t id) {
@@ -296,6 +332,8 @@ class Http2Session final : public Session {
   std::list<Http2Stream> streams_;
   std::string* out_ = nullptr;  // valid during Produce
   int32_t last_opened_ = 0;
+  size_t bytes_since_answer_ = 0;  // to a bandwidth ping
+  bool owes_answer_ = false;
   bool has_pinged_ = false;
   bool has_failed_ = false;
   bool is_stopping_ = false;

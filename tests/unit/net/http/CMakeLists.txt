@@ -1,0 +1,1 @@
+kvorum_test(http_test LABEL unit DEPS kvorum_http kvorum_test_support)
