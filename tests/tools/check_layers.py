@@ -90,7 +90,7 @@ ARROWS = {
     "server/net/http": (["server/base", "server/net", "server/runtime/clock.h", "server/runtime/fair_queue.h",
                          "server/security", "server/config/security_settings.h"], NO_IO_LIBRARIES + NO_PROTOBUF),
     "server/etcd/gateway": (["server/base", "server/etcd/api", "server/net/http/handler.h", "etcd", "grpc/health/v1",
-                             f"{TEXT}/utf8.h"], [r"<grpc"] + NO_ROCKSDB + NO_SPDLOG + NO_ASIO),
+                             "server/net/http/grpc_framing.h", f"{TEXT}/utf8.h"], [r"<grpc"] + NO_ROCKSDB + NO_SPDLOG + NO_ASIO),
     "server/etcd/listener": (["server/base", "server/etcd/api", "server/etcd/gateway", "server/etcd/front",
                               "server/metadata", "server/net/http", "server/runtime"],
                              NO_IO_LIBRARIES + NO_ASIO),

@@ -87,18 +87,4 @@ void CallExchange::Fail(const absl::Status& status) {
   }
 }
 
-std::string EscapeForHeader(std::string_view text) {
-  constexpr size_t kMaxBytes = 2048;  // some clients accept only 8 KiB of headers
-  std::string escaped;
-  for (const char c : text.substr(0, kMaxBytes)) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (byte >= ' ' && byte <= '~' && byte != '%') {
-      escaped += c;
-    } else {
-      escaped += fmt::format("%{:02X}", byte);
-    }
-  }
-  return escaped;
-}
-
 }  // namespace kvorum::etcd

@@ -67,7 +67,4 @@ class CallExchange : public http::Exchange, public CallSink {
   bool has_ended_ = false;
 };
 
-// Returns `text` with "%XX" for each byte that the value of a header cannot hold.
-std::string EscapeForHeader(std::string_view text);
-
 }  // namespace kvorum::etcd

@@ -15,6 +15,7 @@
 #include "server/etcd/gateway/health.h"
 #include "server/etcd/gateway/json_exchange.h"
 #include "server/etcd/gateway/routes.h"
+#include "server/net/http/grpc_framing.h"
 
 namespace kvorum::etcd {
 namespace {
@@ -116,13 +117,13 @@ std::unique_ptr<http::Exchange> Gateway::OpenGrpc(const http::Request& request,
                                                   http::Response& response) {
   const Route* route = FindGrpcRoute(request.path());
   if (const absl::Status status = CheckGrpcHead(request, route); !status.ok()) {
-    SendGrpcStatus(response, status);
+    http::SendGrpcStatus(response, status);
     return nullptr;
   }
   if (route->method == Method::kHealth) {
     absl::StatusOr<Budget::Lease> lease = health_calls_.Acquire({.name = request.peer().address});
     if (!lease.ok()) {
-      SendGrpcStatus(response, ToStatus(Error::kTooManyRequests));
+      http::SendGrpcStatus(response, ToStatus(Error::kTooManyRequests));
       return nullptr;
     }
     return OpenGrpcHealth(service_, *route, request, response, *std::move(lease));

@@ -11,22 +11,14 @@
 
 #include "server/base/check.h"
 #include "server/base/errors.h"
+#include "server/net/http/grpc_framing.h"
 
 namespace kvorum::etcd {
 namespace {
 
-constexpr http::Header kGrpcContentType = {"content-type", "application/grpc"};
 constexpr size_t kInflateStepBytes = size_t{64} << 10;
 
 }  // namespace
-
-void SendGrpcStatus(http::Response& response, const absl::Status& status) {
-  const std::string code = std::to_string(status.raw_code());
-  const std::string message = EscapeForHeader(MessageOf(status));
-  const http::Header headers[] = {
-      kGrpcContentType, {"grpc-status", code}, {"grpc-message", message}};
-  response.Send(200, headers, "");
-}
 
 GrpcExchange::GrpcExchange(const Route& route, const http::Request& request,
                            http::Response& response, size_t max_message_bytes)
@@ -35,7 +27,7 @@ GrpcExchange::GrpcExchange(const Route& route, const http::Request& request,
 
 void GrpcExchange::OnBody(std::string_view data) {
   while (!data.empty() && wants_requests()) {
-    if (prefix_.size() < kPrefixBytes && !ReadPrefix(data)) {
+    if (prefix_.size() < http::kGrpcPrefixBytes && !ReadPrefix(data)) {
       return;
     }
     const std::string_view piece = data.substr(0, message_size_ - message_.size());
@@ -58,16 +50,13 @@ bool GrpcExchange::ReadPrefix(std::string_view& data) {
   if (prefix_.empty()) {
     NoteFirstByte();
   }
-  const std::string_view piece = data.substr(0, kPrefixBytes - prefix_.size());
+  const std::string_view piece = data.substr(0, http::kGrpcPrefixBytes - prefix_.size());
   data.remove_prefix(piece.size());
   prefix_ += piece;
-  if (prefix_.size() < kPrefixBytes) {
+  if (prefix_.size() < http::kGrpcPrefixBytes) {
     return false;
   }
-  message_size_ = 0;
-  for (size_t i = 1; i < kPrefixBytes; ++i) {
-    message_size_ = message_size_ << 8 | static_cast<uint8_t>(prefix_[i]);
-  }
+  message_size_ = http::MessageSizeOf(prefix_);
   const auto flag = static_cast<uint8_t>(prefix_[0]);
   if (flag > 1) {
     Fail(absl::InternalError(fmt::format("grpc: received unexpected payload format {}", flag)));
@@ -135,11 +124,10 @@ void GrpcExchange::BeginMessage(size_t size) {
     return Abandon(absl::ResourceExhaustedError("the response is larger than 4 GiB; set a limit"));
   }
   if (!std::exchange(has_begun_, true)) {
-    response().Begin(200, {&kGrpcContentType, 1});
+    response().Begin(200, {&http::kGrpcContentType, 1});
   }
   missing_bytes_ = size;
-  response().Write({'\0', static_cast<char>(size >> 24), static_cast<char>(size >> 16),
-                    static_cast<char>(size >> 8), static_cast<char>(size)});
+  response().Write(http::GrpcPrefixOf(size));
 }
 
 void GrpcExchange::SendPart(std::string part) {
@@ -150,13 +138,13 @@ void GrpcExchange::SendPart(std::string part) {
 void GrpcExchange::WriteStatus(const absl::Status& status) {
   std::string().swap(message_);
   if (!has_begun_) {
-    return SendGrpcStatus(response(), status);
+    return http::SendGrpcStatus(response(), status);
   }
   if (missing_bytes_ != 0) {
     return response().Abort();
   }
   const std::string code = std::to_string(status.raw_code());
-  const std::string message = status.ok() ? "" : EscapeForHeader(MessageOf(status));
+  const std::string message = status.ok() ? "" : http::EscapeForHeader(MessageOf(status));
   const http::Header trailers[] = {{"grpc-status", code}, {"grpc-message", message}};
   response().End({trailers, status.ok() ? size_t{1} : size_t{2}});
 }

@@ -8,9 +8,6 @@
 
 namespace kvorum::etcd {
 
-// Answers a gRPC request with only a status.
-void SendGrpcStatus(http::Response& response, const absl::Status& status);
-
 // A call in gRPC's framing, where a flag and a 32-bit length precede each message.
 class GrpcExchange : public CallExchange {
  public:
@@ -24,8 +21,6 @@ class GrpcExchange : public CallExchange {
   void SendPart(std::string part) final;
 
  private:
-  static constexpr size_t kPrefixBytes = 5;
-
   void WriteStatus(const absl::Status& status) final;
   void EndRequests() final;
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/base/errors.h"
+#include "server/net/http/grpc_framing.h"
 
 namespace kvorum::etcd {
 namespace {
@@ -57,7 +58,7 @@ std::string JsonOfError(const absl::Status& status, bool is_stream) {
 }  // namespace
 
 void SendJsonError(http::Response& response, const absl::Status& status) {
-  const std::string challenge = EscapeForHeader(MessageOf(status));
+  const std::string challenge = http::EscapeForHeader(MessageOf(status));
   const http::Header headers[] = {kJsonContentType, {"WWW-Authenticate", challenge}};
   response.Send(HttpStatusOf(status.code()),
                 {headers, absl::IsUnauthenticated(status) ? size_t{2} : size_t{1}},

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "server/base/check.h"
+#include "server/net/http/http2_library.h"
 #include "server/net/http/http2_stream.h"
 #include "server/net/http/session.h"
 
@@ -19,7 +20,6 @@ constexpr int32_t kStreamWindowBytes = 4 << 20;
 constexpr int32_t kConnectionWindowBytes = 16 << 20;
 // The session stops reading above this number of unsent control frames.
 constexpr size_t kMaxQueuedFrames = 10'000;
-constexpr size_t kFrameHeaderBytes = 9;
 // Go's gRPC client measures the bandwidth with this ping. It sends one after every response unless
 // the previous one is unanswered, so prompt answers double the packets of small calls.
 constexpr uint8_t kBandwidthPing[] = {2, 4, 16, 16, 9, 14, 7, 7};
@@ -60,11 +60,8 @@ class Http2Session final : public Session {
     }
     silence_timer_.Restart();
     has_pinged_ = false;
-    const auto result = nghttp2_session_mem_recv(
-        shared_.h2, reinterpret_cast<const uint8_t*>(bytes.data()), bytes.size());
-    if (result < 0) {
-      Fail(fmt::format("the request is not valid HTTP/2: {}",
-                       nghttp2_strerror(static_cast<int>(result))));
+    if (const char* error = ReceiveFrames(shared_.h2, bytes)) {
+      Fail(fmt::format("the request is not valid HTTP/2: {}", error));
     }
   }
 
@@ -73,16 +70,8 @@ class Http2Session final : public Session {
     if (bytes_since_answer_ + shared_.queued_bytes >= kBytesPerBandwidthPing) {
       AnswerBandwidthPing();
     }
-    while (out.size() < kMaxUnsentBytes) {
-      const uint8_t* data = nullptr;
-      const auto size = nghttp2_session_mem_send(shared_.h2, &data);
-      if (size < 0) {
-        Fail(fmt::format("HTTP/2 failed: {}", nghttp2_strerror(static_cast<int>(size))));
-      }
-      if (size <= 0) {
-        break;
-      }
-      out.append(reinterpret_cast<const char*>(data), static_cast<size_t>(size));
+    if (const char* error = ProduceFrames(shared_.h2, out)) {
+      Fail(fmt::format("HTTP/2 failed: {}", error));
     }
     bytes_since_answer_ += out.size();
     // If the connection could take more, the remaining bytes wait for their streams' own windows.
@@ -160,32 +149,21 @@ class Http2Session final : public Session {
     return options;
   }
 
-  // Turns a member function into a callback of nghttp2, whose last argument is this session.
-  template <auto kMember, typename... Arguments>
-  static int Forward(nghttp2_session* /*h2*/, Arguments... arguments, void* self) {
-    return (static_cast<Http2Session*>(self)->*kMember)(arguments...);
-  }
-
   static const nghttp2_session_callbacks* NewCallbacks() {
-    using Frame = const nghttp2_frame*;
-    using Bytes = const uint8_t*;
     nghttp2_session_callbacks* all = nullptr;
     KVORUM_CHECK(nghttp2_session_callbacks_new(&all) == 0, "nghttp2 is out of memory");
     nghttp2_session_callbacks_set_on_begin_frame_callback(
-        all, &Forward<&Http2Session::OnBeginFrame, const nghttp2_frame_hd*>);
-    nghttp2_session_callbacks_set_on_header_callback(
-        all, &Forward<&Http2Session::OnHeader, Frame, Bytes, size_t, Bytes, size_t, uint8_t>);
+        all, &Callback<&Http2Session::OnBeginFrame>::Run);
+    nghttp2_session_callbacks_set_on_header_callback(all, &Callback<&Http2Session::OnHeader>::Run);
     nghttp2_session_callbacks_set_on_frame_recv_callback(
-        all, &Forward<&Http2Session::OnFrameReceived, Frame>);
+        all, &Callback<&Http2Session::OnFrameReceived>::Run);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(
-        all, &Forward<&Http2Session::OnData, uint8_t, int32_t, Bytes, size_t>);
-    nghttp2_session_callbacks_set_send_data_callback(
-        all,
-        &Forward<&Http2Session::SendData, nghttp2_frame*, Bytes, size_t, nghttp2_data_source*>);
+        all, &Callback<&Http2Session::OnData>::Run);
+    nghttp2_session_callbacks_set_send_data_callback(all, &Callback<&Http2Session::SendData>::Run);
     nghttp2_session_callbacks_set_on_frame_send_callback(
-        all, &Forward<&Http2Session::OnFrameSent, Frame>);
+        all, &Callback<&Http2Session::OnFrameSent>::Run);
     nghttp2_session_callbacks_set_on_stream_close_callback(
-        all, &Forward<&Http2Session::OnStreamClosed, int32_t, uint32_t>);
+        all, &Callback<&Http2Session::OnStreamClosed>::Run);
     return all;
   }
 
@@ -221,8 +199,7 @@ class Http2Session final : public Session {
       return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     }
     if (IsRequestHead(*frame) && request_.size() <= context_.limits.head_bytes) {
-      request_.Add({reinterpret_cast<const char*>(name), name_size},
-                   {reinterpret_cast<const char*>(value), value_size});
+      request_.Add(TextOf(name, name_size), TextOf(value, value_size));
     }
     return 0;
   }
@@ -281,14 +258,14 @@ class Http2Session final : public Session {
   int OnData(uint8_t /*flags*/, int32_t id, const uint8_t* data, size_t size) {
     nghttp2_session_consume_connection(shared_.h2, size);
     if (Http2Stream* stream = FindStream(id)) {
-      stream->OnBody({reinterpret_cast<const char*>(data), size});
+      stream->OnBody(TextOf(data, size));
     }
     return 0;
   }
 
   int SendData(nghttp2_frame* /*frame*/, const uint8_t* frame_header, size_t size,
                nghttp2_data_source* source) {
-    out_->append(reinterpret_cast<const char*>(frame_header), kFrameHeaderBytes);
+    out_->append(TextOf(frame_header, kFrameHeaderBytes));
     static_cast<Http2Stream*>(source->ptr)->PopTo(*out_, size);
     return out_->size() < kMaxUnsentBytes ? 0 : NGHTTP2_ERR_PAUSE;
   }

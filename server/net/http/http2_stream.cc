@@ -4,18 +4,9 @@
 
 #include <algorithm>
 
+#include "server/net/http/http2_library.h"
+
 namespace kvorum::http {
-namespace {
-
-// nghttp2 copies the field, and converts its name to lower case.
-nghttp2_nv FieldOf(std::string_view name, std::string_view value) {
-  const auto bytes = [](std::string_view text) {
-    return reinterpret_cast<uint8_t*>(const_cast<char*>(text.data()));
-  };
-  return {bytes(name), bytes(value), name.size(), value.size(), NGHTTP2_NV_FLAG_NONE};
-}
-
-}  // namespace
 
 Http2Stream::~Http2Stream() {
   exchange_.reset();
