@@ -46,30 +46,39 @@ void EventLoop::Stop() {
   }
 }
 
+thread_local EventLoop::Turn* EventLoop::Turn::open_turn_ = nullptr;
+
 EventLoop::Turn::Turn(EventLoop& loop, bool may_borrow)
     : loop_(loop),
-      is_borrowed_(may_borrow && loop.mailbox_.TryBorrow()),
+      outer_(open_turn_),
+      owner_(may_borrow && outer_ != nullptr && &outer_->loop_ == &loop ? *outer_ : *this),
+      is_borrowed_(may_borrow && &owner_ == this && loop.mailbox_.TryBorrow()),
       now_(is_borrowed_ ? ReadClock() : Now()),
       may_run_(is_borrowed_) {
   if (is_borrowed_) {
     loop_.cpu_before_turn_ = RecentCpuTime(now_.now);
+    open_turn_ = this;
   }
 }
 
 EventLoop::Turn::~Turn() {
   if (is_borrowed_) {
+    open_turn_ = nullptr;
     loop_.EndTurn(now_);
+    open_turn_ = outer_;
     loop_.mailbox_.Return(loop_.driver_->NextDeadline(), loop_.driver_->TakesClientTasks());
   }
 }
 
 PostResult EventLoop::Turn::RunOrTryPost(Lane lane, Task task, uint64_t owner) {
   // The loop can be asleep while an owner is paused, and that owner must not overtake itself.
-  may_run_ = may_run_ && (lane == Lane::kUrgent || loop_.queued_tasks() == 0);
-  return TryRun(task) ? PostResult::kAccepted : loop_.TryPost(lane, std::move(task), owner);
+  owner_.may_run_ = owner_.may_run_ && (lane == Lane::kUrgent || loop_.queued_tasks() == 0);
+  return owner_.TryRun(task) ? PostResult::kAccepted : loop_.TryPost(lane, std::move(task), owner);
 }
 
-bool EventLoop::Turn::RunOrPost(Task task) { return TryRun(task) || loop_.Post(std::move(task)); }
+bool EventLoop::Turn::RunOrPost(Task task) {
+  return owner_.TryRun(task) || loop_.Post(std::move(task));
+}
 
 bool EventLoop::Turn::TryRun(Task& task) {
   if (may_run_ && task_count_ > 0) {
@@ -78,8 +87,10 @@ bool EventLoop::Turn::TryRun(Task& task) {
   }
   if (may_run_) {
     ++task_count_;
+    Turn* const open = std::exchange(open_turn_, nullptr);
     task(now_);
     task = nullptr;  // what it holds is freed within the turn
+    open_turn_ = open;
   }
   return may_run_;
 }

@@ -48,6 +48,7 @@ class EventLoop {
 
   // One turn for several tasks of one caller. If the loop is asleep they run on the calling thread,
   // and the turn ends with this object; otherwise they are posted. Their order is kept either way.
+  // A Turn that the same thread creates between two tasks of this one joins it.
   // REQUIRES: the caller holds no lock that the driver or a task takes.
   class Turn {
    public:
@@ -62,7 +63,12 @@ class EventLoop {
    private:
     bool TryRun(Task& task);
 
+    // The borrowed turn of this thread, while none of its tasks is running.
+    static thread_local Turn* open_turn_;
+
     EventLoop& loop_;
+    Turn* const outer_;
+    Turn& owner_;  // this turn, or the one that it has joined
     const bool is_borrowed_;
     const Now now_;
     bool may_run_;

@@ -273,6 +273,35 @@ TEST(EventLoopTest, ACallerRunsTheTurnWhileTheLoopSleeps) {
   EXPECT_EQ(EventLoop::Turn(loop).RunOrTryPost(Lane::kClient, [](Now) {}), PostResult::kClosed);
 }
 
+TEST(EventLoopTest, ATurnJoinsTheOpenTurnOfItsThreadButNotFromInsideATask) {
+  FakeDriver driver;
+  EventLoop loop("test", {});
+  loop.Start(driver);
+  for (bool is_borrowed = false; !is_borrowed;) {
+    std::vector<int> turns;  // that had ended when each task ran
+    std::promise<void> finished;
+    {
+      const EventLoop::Turn outer(loop);
+      loop.RunOrPost([&, caller = std::this_thread::get_id()](Now) {
+        is_borrowed = std::this_thread::get_id() == caller;
+        turns.push_back(driver.turns);
+      });
+      loop.RunOrPost([&](Now) {
+        loop.RunOrPost([&](Now) {
+          turns.push_back(driver.turns);
+          finished.set_value();
+        });
+        turns.push_back(driver.turns);
+      });
+    }
+    finished.get_future().wait();
+    if (is_borrowed) {
+      EXPECT_EQ(turns, (std::vector<int>{turns[0], turns[0], turns[0] + 1}));
+    }
+  }
+  loop.Stop();
+}
+
 TEST(EventLoopTest, TurnsOfCallersAndOfTheLoopNeverOverlap) {
   FakeDriver driver;
   EventLoop loop("test", {});
