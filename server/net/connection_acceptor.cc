@@ -79,7 +79,8 @@ ConnectionAcceptor::ConnectionAcceptor(std::string name, ListeningSockets socket
       sockets_(std::move(sockets)),
       limits_(limits),
       handlers_(std::move(handlers)),
-      is_sorting_(handlers_.tls != nullptr || handlers_.kafka != nullptr),
+      is_sorting_(handlers_.tls != nullptr || handlers_.kafka != nullptr ||
+                  handlers_.peer != nullptr),
       stop_event_(::eventfd(0, EFD_CLOEXEC)),
       poll_(::epoll_create1(EPOLL_CLOEXEC)),
       budget_({"connections", "connections", limits.connections}, limits.budgets) {
@@ -184,7 +185,9 @@ void ConnectionAcceptor::Sort(int fd, bool has_hung_up) {
   }
   const Greeting greeting =
       ReadGreeting({bytes.data(), static_cast<size_t>(std::max<ssize_t>(count, 0))});
-  const bool is_known = count > 0 && (greeting.is_complete || handlers_.kafka == nullptr);
+  const bool needs_all = handlers_.kafka != nullptr ||
+                         (greeting.is_tls && handlers_.tls != nullptr && handlers_.peer != nullptr);
+  const bool is_known = count > 0 && (greeting.is_complete || !needs_all);
   if (!is_known && count > 0 && !has_hung_up) {
     return;
   }
@@ -192,7 +195,9 @@ void ConnectionAcceptor::Sort(int fd, bool has_hung_up) {
   silent_.erase(fd);
   const Handler& grpc = greeting.is_tls ? handlers_.tls : handlers_.plaintext;
   const Handler& handler = greeting.is_http2 || handlers_.kafka == nullptr ? grpc : handlers_.kafka;
-  if (is_known && handler != nullptr) {
+  if (is_known && handler != nullptr && greeting.is_peer && handlers_.peer != nullptr) {
+    handlers_.peer(fd, greeting.is_tls);
+  } else if (is_known && handler != nullptr) {
     handler(fd);
   } else {
     ::close(fd);  // for example, a port check that disconnects without sending

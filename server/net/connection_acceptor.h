@@ -57,6 +57,8 @@ class ConnectionAcceptor {
     Handler tls;
     Handler plaintext;
     Handler kafka = nullptr;  // if set, it receives every connection that does not speak HTTP/2
+    // If set, it receives the connections that announce a controller. See Greeting::is_peer.
+    std::function<void(int fd, bool is_tls)> peer = nullptr;
     std::function<bool(int fd)> admits = nullptr;  // if it returns false, the connection is closed
   };
 

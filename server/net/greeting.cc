@@ -32,7 +32,7 @@ std::string_view TakeVector(std::string_view& bytes, size_t length_width) {
   return TakeBytes(bytes, length);
 }
 
-bool OffersHttp2(std::string_view hello) {
+bool Offers(std::string_view hello, std::string_view protocol) {
   TakeBytes(hello, kHelloPrefixBytes);
   TakeVector(hello, 1);  // session id
   TakeVector(hello, 2);  // cipher suites
@@ -41,12 +41,18 @@ bool OffersHttp2(std::string_view hello) {
     const size_t type = TakeNumber(extensions, 2);
     std::string_view body = TakeVector(extensions, 2);
     for (std::string_view names = TakeVector(body, 2); type == kAlpnExtension && !names.empty();) {
-      if (TakeVector(names, 1) == "h2") {
+      if (TakeVector(names, 1) == protocol) {
         return true;
       }
     }
   }
   return false;
+}
+
+bool BeginsWithPeerSetting(std::string_view bytes) {
+  constexpr size_t kPrefaceAndFrameHeaderBytes = 24 + 9;
+  TakeBytes(bytes, kPrefaceAndFrameHeaderBytes);
+  return TakeNumber(bytes, 2) == kPeerSetting;
 }
 
 }  // namespace
@@ -55,6 +61,7 @@ Greeting ReadGreeting(std::string_view bytes) {
   if (!bytes.starts_with(kTlsHandshake)) {
     constexpr std::string_view kPreface = "PRI ";
     return {.is_http2 = bytes.starts_with(kPreface),
+            .is_peer = bytes.starts_with(kPreface) && BeginsWithPeerSetting(bytes),
             .is_complete = bytes.size() >= kPreface.size() || !kPreface.starts_with(bytes)};
   }
   if (bytes.size() < kRecordHeaderBytes) {
@@ -65,7 +72,11 @@ Greeting ReadGreeting(std::string_view bytes) {
   if (bytes.size() < length) {
     return {.is_tls = true};
   }
-  return {.is_tls = true, .is_http2 = OffersHttp2(bytes.substr(0, length)), .is_complete = true};
+  const std::string_view hello = bytes.substr(0, length);
+  return {.is_tls = true,
+          .is_http2 = Offers(hello, "h2"),
+          .is_peer = Offers(hello, kPeerProtocol),
+          .is_complete = true};
 }
 
 }  // namespace kvorum

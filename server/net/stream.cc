@@ -43,7 +43,7 @@ Stream::Stream(asio::ip::tcp::socket socket, SslHandle tls)
 }
 
 void Stream::Handshake(Done done) {
-  Drive([this] { return SSL_accept(tls_.get()); }, std::move(done));
+  Drive([this] { return SSL_do_handshake(tls_.get()); }, std::move(done));
 }
 
 void Stream::Read(std::span<char> bytes, Done done) {

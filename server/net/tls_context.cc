@@ -6,6 +6,7 @@
 #include "client/common/tls/go_trust.h"
 #include "client/common/tls/java_trust.h"
 #include "server/base/log.h"
+#include "server/net/host_lookup.h"
 
 namespace kvorum::net {
 
@@ -90,7 +91,7 @@ int SelectProtocol(SSL* /*session*/, const unsigned char** chosen, unsigned char
 
 void TlsContext::Load() {
   identity_ = options_.folder->identity();
-  decltype(context_) context(SSL_CTX_new(TLS_server_method()));
+  decltype(context_) context(SSL_CTX_new(TLS_method()));
   const std::string fault =
       context == nullptr ? TakeTlsError() : UseIdentity(context.get(), *identity_);
   if (!fault.empty()) {
@@ -120,12 +121,40 @@ void TlsContext::Load() {
   context_ = std::move(context);
 }
 
-SslHandle TlsContext::NewSession(const std::vector<tls::Certificate>* own_authorities) {
+SslHandle TlsContext::NewHandle() {
   if (options_.folder->identity() != identity_) {
     Load();
   }
-  SslHandle session(context_ == nullptr ? nullptr : SSL_new(context_.get()));
-  if (session == nullptr || own_authorities == nullptr) {
+  return SslHandle(context_ == nullptr ? nullptr : SSL_new(context_.get()));
+}
+
+SslHandle TlsContext::NewClientSession(const std::string& host) {
+  SslHandle session = NewHandle();
+  if (session == nullptr) {
+    return session;
+  }
+  SSL_set_connect_state(session.get());
+  SSL_set_verify(session.get(), identity_->follows_java ? SSL_VERIFY_NONE : SSL_VERIFY_PEER,
+                 nullptr);
+  if (!ParseNumeric(host, 0).has_value()) {
+    SSL_set_tlsext_host_name(session.get(), host.c_str());
+  }
+  std::vector<unsigned char> offered;
+  for (const std::string& protocol : options_.protocols) {
+    offered.push_back(static_cast<unsigned char>(protocol.size()));
+    offered.insert(offered.end(), protocol.begin(), protocol.end());
+  }
+  SSL_set_alpn_protos(session.get(), offered.data(), static_cast<unsigned>(offered.size()));
+  return session;
+}
+
+SslHandle TlsContext::NewSession(const std::vector<tls::Certificate>* own_authorities) {
+  SslHandle session = NewHandle();
+  if (session == nullptr) {
+    return session;
+  }
+  SSL_set_accept_state(session.get());
+  if (own_authorities == nullptr) {
     return session;
   }
   SSL_set_ex_data(session.get(), OwnAuthoritiesIndex(),

@@ -15,8 +15,8 @@
 
 namespace kvorum::net {
 
-// The server side of TLS on one listener. It follows the renewals of a CertificateFolder, and must
-// outlive its sessions. Only the listener's loop may use it.
+// The TLS settings of one listener or client. It follows the renewals of a CertificateFolder, and
+// must outlive its sessions. It is not thread-safe.
 class TlsContext {
  public:
   struct Options {
@@ -37,8 +37,12 @@ class TlsContext {
   // Returns the state for a new connection, or null if the certificates are unusable. With
   // `follows_go`, it also trusts `own_authorities`, which must outlive its handshake.
   SslHandle NewSession(const std::vector<tls::Certificate>* own_authorities = nullptr);
+  // Does the same for a connection to `host`. The caller must check the server's name, and its
+  // chain too if the certificates follow Java's rules.
+  SslHandle NewClientSession(const std::string& host);
 
  private:
+  SslHandle NewHandle();
   void Load();
 
   Options options_;

@@ -33,6 +33,15 @@ TEST(GreetingTest, OnlyAClientHelloThatOffersH2IsHttp2) {
   }
 }
 
+TEST(GreetingTest, RecognizesAControllerByItsProtocolOrItsFirstSetting) {
+  EXPECT_TRUE(ReadGreeting(ClientHello("\x02h2\x0bkvorum-peer")).is_peer);
+  EXPECT_FALSE(ReadGreeting(ClientHello("\x02h2")).is_peer);
+  const std::string start("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\x06\x04\0\0\0\0\0", 33);
+  EXPECT_TRUE(ReadGreeting(start + "\xf0\x4b").is_peer);
+  EXPECT_FALSE(ReadGreeting(start + std::string("\0\x04", 2)).is_peer);
+  EXPECT_FALSE(ReadGreeting(start + "\xf0").is_peer);
+}
+
 TEST(GreetingTest, WaitsForTheWholeRecord) {
   const std::string hello = ClientHello("\x02h2");
   for (size_t size = 0; size < hello.size(); ++size) {
