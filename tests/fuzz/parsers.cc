@@ -13,6 +13,7 @@
 #include "tests/fuzz/error_details.h"
 #include "tests/fuzz/etcd_gateway.h"
 #include "tests/fuzz/etcd_snapshot.h"
+#include "tests/fuzz/grpc_client.h"
 #include "tests/fuzz/guard.h"
 #include "tests/fuzz/host_port.h"
 #include "tests/fuzz/initial_voters.h"
@@ -63,6 +64,7 @@ std::span<const Parser> Parsers() {
       // from networks
       {"raft_message", RaftMessageFault},
       {"certificates", CertificatesFault},
+      {"grpc_client", GrpcClientFault},
       {"etcd_http1", EtcdHttp1Fault},
       {"etcd_http2", EtcdHttp2Fault},
       {"etcd_json", EtcdJsonFault},
