@@ -48,26 +48,35 @@ ConnectionAcceptor::Handler HandOver(grpc::ServerBuilder& builder,
   };
 }
 
+// Records a new connection. Closes it and returns false if it lacks the required TLS.
+bool Screen(const ListeningServer::Options& options, int fd, bool is_tls) {
+  Security& security = *options.security;
+  if (!security.has_tls()) {
+    return true;
+  }
+  is_tls ? security.NoteTls(options.kind, fd)
+         : security.NotePlaintext(options.kind, PeerAddressOf(fd));
+  const bool is_allowed = is_tls || security.settings().accepts_plaintext();
+  if (!is_allowed) {
+    ::close(fd);
+  }
+  return is_allowed;
+}
+
 ConnectionAcceptor::Sorted SortedHandlers(grpc::ServerBuilder& builder,
                                           const ListeningServer::Options& options) {
-  ConnectionAcceptor::Handler plaintext = [](int fd) { ::close(fd); };
+  const auto screened = [&options](bool is_tls, ConnectionAcceptor::Handler next) {
+    return [options, is_tls, next = std::move(next)](int fd) {
+      Screen(options, fd, is_tls) ? next(fd) : void();
+    };
+  };
+  ConnectionAcceptor::Handler plaintext;
   if (options.security->settings().accepts_plaintext()) {
     plaintext = HandOver(builder, options, PlaintextServerCredentials());
   }
-  ConnectionAcceptor::Handler with_tls =
-      HandOver(builder, options, options.security->ServerTls(options.kind));
-  return {.tls =
-              [security = options.security, kind = options.kind,
-               with_tls = std::move(with_tls)](int fd) {
-                security->NoteTls(kind, fd);
-                with_tls(fd);
-              },
-          .plaintext =
-              [security = options.security, kind = options.kind,
-               plaintext = std::move(plaintext)](int fd) {
-                security->NotePlaintext(kind, PeerAddressOf(fd));
-                plaintext(fd);
-              }};
+  return {
+      .tls = screened(true, HandOver(builder, options, options.security->ServerTls(options.kind))),
+      .plaintext = screened(false, std::move(plaintext))};
 }
 
 }  // namespace
@@ -83,6 +92,11 @@ absl::StatusOr<std::unique_ptr<ListeningServer>> ListeningServer::Start(
     handlers.plaintext = HandOver(builder, options, PlaintextServerCredentials());
   }
   handlers.kafka = options.kafka;
+  if (options.peer != nullptr) {
+    handlers.peer = [options](int fd, bool is_tls) {
+      Screen(options, fd, is_tls) ? options.peer(fd, is_tls) : void();
+    };
+  }
   if (options.checks_addresses) {
     handlers.admits = [security = options.security](int fd) {
       return security->gate().Admits(AddressOf(PeerUriOf(fd)));

@@ -36,7 +36,9 @@ class ListeningServer {
     std::shared_ptr<Security> security;
     std::function<void(int fd)> on_accepted = [](int) {};  // called before gRPC gets the socket
     ConnectionAcceptor::Handler kafka = nullptr;           // as in Listeners
-    bool checks_addresses = true;                          // with the allow-list of `security`
+    // If set, it receives the connections that announce a controller, instead of gRPC.
+    std::function<void(int fd, bool is_tls)> peer = nullptr;
+    bool checks_addresses = true;  // with the allow-list of `security`
   };
   // Starts the server in `builder`. If it cannot listen, returns Unavailable with the listener, the
   // address and the reason.

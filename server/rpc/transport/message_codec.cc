@@ -31,6 +31,11 @@ absl::Status ParseRequest(const grpc::ByteBuffer* bytes, google::protobuf::Messa
              : NoRequest(request);
 }
 
+absl::Status ParseRequest(std::string_view bytes, google::protobuf::Message& request) {
+  return request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())) ? absl::OkStatus()
+                                                                              : NoRequest(request);
+}
+
 void WriteResponse(const google::protobuf::Message& response, grpc::ByteBuffer* bytes) {
   bool is_owned = false;
   (void)MessageTraits::Serialize(response, bytes, &is_owned);  // only an allocation can fail

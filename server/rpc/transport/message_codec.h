@@ -3,6 +3,8 @@
 #include <grpcpp/impl/codegen/proto_utils.h>
 #include <grpcpp/support/byte_buffer.h>
 
+#include <string_view>
+
 #include "absl/status/statusor.h"
 #include "server/base/status_macros.h"
 
@@ -25,6 +27,7 @@ using RawMethods = typename RawMethodsOf<Service, Methods...>::Type;
 // Returns INVALID_REQUEST on failure, naming the field if it has invalid UTF-8. Clears `bytes`,
 // which gRPC would otherwise keep until the call ends.
 absl::Status ParseRequest(const grpc::ByteBuffer* bytes, google::protobuf::Message& request);
+absl::Status ParseRequest(std::string_view bytes, google::protobuf::Message& request);
 
 template <typename Request>
 absl::StatusOr<Request> ParseRequest(const grpc::ByteBuffer* bytes) {

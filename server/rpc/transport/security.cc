@@ -143,16 +143,32 @@ void Security::CreateCredentials() {
                                       ListenerName(ListenerKind::kControllers), controllers.folder);
   if (settings().connects_with_tls()) {
     answerers_ = std::make_shared<PeerChains>(controllers.folder, tls::Role::kServer);
-    peer_credentials_ = controllers.credentials->ForChannels(
-        [callers = callers_, answerers = answerers_,
-         folder = controllers.folder](const TlsCredentials::Peer& peer) {
-          const std::string fault =
-              answerers->Admit(peer.leaf_pem, peer.issuers_pem, std::chrono::system_clock::now());
-          return fault.empty()
-                     ? callers->FindServerFault(*folder->identity(), peer.host, peer.leaf_pem)
-                     : fault;
-        });
+    peer_credentials_ = controllers.credentials->ForChannels(ServerCheck());
   }
+}
+
+// gRPC can keep these checks after this object is gone, so they own what they use.
+TlsCredentials::PeerCheck Security::ServerCheck() const {
+  return [callers = callers_, answerers = answerers_,
+          folder = folder(ListenerKind::kControllers)](const TlsCredentials::Peer& peer) {
+    const std::string fault =
+        answerers->Admit(peer.leaf_pem, peer.issuers_pem, std::chrono::system_clock::now());
+    return fault.empty() ? callers->FindServerFault(*folder->identity(), peer.host, peer.leaf_pem)
+                         : fault;
+  };
+}
+
+TlsCredentials::PeerCheck Security::ClientCheckOf(ListenerKind listener) const {
+  return [clients = settings().client_certificates, connections = side(listener).connections,
+          gate = gate_](const TlsCredentials::Peer& peer) {
+    std::string fault = peer.leaf_pem.empty() && clients != ClientCertificates::kRequired
+                            ? ""
+                            : connections->Admit(peer.leaf_pem, peer.issuers_pem);
+    if (!fault.empty()) {
+      gate->NoteRefusal(fault);
+    }
+    return fault;
+  };
 }
 
 absl::Status Security::OpenExtraFolder() {
@@ -225,19 +241,15 @@ void Security::Reload() {
 }
 
 std::shared_ptr<grpc::ServerCredentials> Security::ServerTls(ListenerKind listener) const {
-  const ClientCertificates clients = settings().client_certificates;
-  return side(listener).credentials->ForServer(
-      [clients, connections = side(listener).connections,
-       gate = gate_](const TlsCredentials::Peer& peer) {
-        std::string fault = peer.leaf_pem.empty() && clients != ClientCertificates::kRequired
-                                ? ""
-                                : connections->Admit(peer.leaf_pem, peer.issuers_pem);
-        if (!fault.empty()) {
-          gate->NoteRefusal(fault);
-        }
-        return fault;
-      },
-      clients);
+  return side(listener).credentials->ForServer(ClientCheckOf(listener),
+                                               settings().client_certificates);
+}
+
+void Security::NoteFailedHandshake(ListenerKind listener, std::string_view address,
+                                   std::string_view problem) const {
+  gate_->NoteRefusal(fmt::format("{}: {}", address, problem));
+  side(listener).connections->Report(
+      fmt::format("refused a connection from {}: {}", address, problem));
 }
 
 std::shared_ptr<grpc::Channel> Security::CreatePeerChannel(
@@ -250,10 +262,11 @@ absl::StatusOr<CallerPtr> Security::FindCaller(const grpc::ServerContextBase& co
   if (!settings().identifies_callers()) {
     return CallerPtr();
   }
+  const Evidence caller = EvidenceOf(context);
   if (has_tls()) {
-    KVORUM_RETURN_IF_ERROR(side(listener).connections->CheckCall(context));
+    KVORUM_RETURN_IF_ERROR(side(listener).connections->CheckCall(caller));
   }
-  return callers_->Find(EvidenceOf(context));
+  return callers_->Find(caller);
 }
 
 absl::StatusOr<CallerPtr> Security::FindForwardedCaller(const grpc::ServerContextBase& context,
@@ -292,28 +305,31 @@ std::string Security::IssuersOf(std::string_view certificate) const {
 
 absl::Status Security::CheckCaller(const grpc::ServerContextBase& context,
                                    std::optional<NodeId> sender) {
+  return CheckCaller(EvidenceOf(context), sender);
+}
+
+absl::Status Security::CheckCaller(const Evidence& caller, std::optional<NodeId> sender) {
   if (has_tls()) {
-    KVORUM_RETURN_IF_ERROR(side(ListenerKind::kControllers).connections->CheckCall(context));
+    KVORUM_RETURN_IF_ERROR(side(ListenerKind::kControllers).connections->CheckCall(caller));
   }
   // During a migration to TLS, a voter may have no certificate yet.
   const bool is_migrating = has_tls() && settings().accepts_plaintext();
-  return is_migrating || !settings().identifies_callers()
-             ? absl::OkStatus()
-             : callers_->CheckVoter(EvidenceOf(context), sender);
+  return is_migrating || !settings().identifies_callers() ? absl::OkStatus()
+                                                          : callers_->CheckVoter(caller, sender);
 }
 
 absl::Status Security::CheckAnswerer(const grpc::ClientContext& context, NodeId id) {
-  if (!settings().connects_with_tls()) {
-    return absl::OkStatus();
-  }
-  const std::shared_ptr<const grpc::AuthContext> auth = context.auth_context();
+  return settings().connects_with_tls() ? CheckAnswerer(CertificateOf(*context.auth_context()), id)
+                                        : absl::OkStatus();
+}
+
+absl::Status Security::CheckAnswerer(std::string_view certificate, NodeId id) {
   const tls::Time now = std::chrono::system_clock::now();
-  if (const std::string fault = answerers_->Find(CertificateOf(*auth), now)->FindFault(now);
+  if (const std::string fault = answerers_->Find(certificate, now)->FindFault(now);
       !fault.empty()) {
     return MakeError(ErrorReason::UNACCEPTABLE_CERTIFICATE, fault);
   }
-  return callers_->CheckServer(CertificateOf(*auth),
-                               id < NodeId(0) ? std::nullopt : std::optional(id));
+  return callers_->CheckServer(certificate, id < NodeId(0) ? std::nullopt : std::optional(id));
 }
 
 void Security::NoteTls(ListenerKind listener, int fd) { side(listener).connections->Add(fd); }

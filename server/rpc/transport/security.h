@@ -80,6 +80,16 @@ class Security {
 
   // REQUIRES: has_tls().
   std::shared_ptr<grpc::ServerCredentials> ServerTls(ListenerKind listener) const;
+  // Returns the certificates of a listener, or null without TLS.
+  std::shared_ptr<const CertificateFolder> folder(ListenerKind listener) const {
+    return side(listener).folder;
+  }
+  // These return the checks of a handshake that OpenSSL has accepted. REQUIRES: has_tls().
+  TlsCredentials::PeerCheck ClientCheckOf(ListenerKind listener) const;
+  TlsCredentials::PeerCheck ServerCheck() const;
+  // Logs a handshake that OpenSSL has refused. REQUIRES: has_tls().
+  void NoteFailedHandshake(ListenerKind listener, std::string_view address,
+                           std::string_view problem) const;
   // Creates a channel to another controller, with the certificate and the login of this one.
   std::shared_ptr<grpc::Channel> CreatePeerChannel(const std::string& target,
                                                    const grpc::ChannelArguments& arguments) const;
@@ -95,12 +105,14 @@ class Security {
   std::string IssuersOf(std::string_view certificate) const;
   // Authorizes a call on the controller listener. The caller must be allowed to vote as `sender`.
   absl::Status CheckCaller(const grpc::ServerContextBase& context, std::optional<NodeId> sender);
+  absl::Status CheckCaller(const Evidence& caller, std::optional<NodeId> sender);
   // Checks that controller `id` answered a call. A negative `id` accepts any controller. Returns
   // UNACCEPTABLE_CERTIFICATE if the connection's certificate has become invalid, in which case the
   // caller must reconnect.
   absl::Status CheckAnswerer(const grpc::ClientContext& context, NodeId id);
+  absl::Status CheckAnswerer(std::string_view certificate, NodeId id);
 
-  // Records the socket of a TLS connection, before gRPC gets it.
+  // Records the socket of a TLS connection, before a server gets it.
   void NoteTls(ListenerKind listener, int fd);
   // Records a plaintext connection to a listener that has certificates.
   void NotePlaintext(ListenerKind listener, std::string_view address) EXCLUDES_LOCK(mutex_);

@@ -12,7 +12,6 @@
 
 #include "server/base/errors.h"
 #include "server/base/log.h"
-#include "server/rpc/transport/callers.h"
 #include "server/runtime/clock.h"
 
 namespace kvorum::rpc {
@@ -59,16 +58,14 @@ std::string TlsConnections::Admit(std::string_view leaf_pem, std::string_view is
   return fault;
 }
 
-absl::Status TlsConnections::CheckCall(const grpc::ServerContextBase& context) {
-  const std::shared_ptr<const grpc::AuthContext> auth = context.auth_context();
-  const std::string_view pem = CertificateOf(*auth);
-  if (pem.empty()) {
+absl::Status TlsConnections::CheckCall(const Evidence& caller) {
+  if (caller.certificate.empty()) {
     return absl::OkStatus();
   }
   const tls::Time now = std::chrono::system_clock::now();
-  const std::shared_ptr<PeerChain> peer = peers_.Find(pem, now);
+  const std::shared_ptr<PeerChain> peer = peers_.Find(caller.certificate, now);
   const std::string fault = peer->FindFault(now);
-  const std::string source = SourceOf(context.peer());
+  const std::string source = SourceOf(caller.connection);
   std::vector<Connection> invalid;
   {
     MutexLock lock(mutex_);

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <grpcpp/server_context.h>
 #include <sys/types.h>
 
 #include <atomic>
@@ -14,6 +13,7 @@
 #include "absl/status/status.h"
 #include "server/base/mutex.h"
 #include "server/base/time.h"
+#include "server/rpc/transport/callers.h"
 #include "server/security/peer_chain.h"
 
 namespace kvorum::rpc {
@@ -27,15 +27,18 @@ class TlsConnections {
   // `listener` names the listener in the log.
   TlsConnections(std::string_view listener, std::shared_ptr<const CertificateFolder> folder);
 
-  // Records an accepted socket. Call it before gRPC gets the socket.
+  // Records an accepted socket. Call it before a server gets the socket.
   void Add(int fd) EXCLUDES_LOCK(mutex_);
   // Checks a full or resumed handshake. Returns why it must fail, or an empty string.
   std::string Admit(std::string_view leaf_pem, std::string_view issuers_pem) EXCLUDES_LOCK(mutex_);
   // Returns OK if the call is in plaintext or its certificate is valid. Otherwise closes its
   // connection and returns UNACCEPTABLE_CERTIFICATE.
-  absl::Status CheckCall(const grpc::ServerContextBase& context) EXCLUDES_LOCK(mutex_);
+  absl::Status CheckCall(const Evidence& caller) EXCLUDES_LOCK(mutex_);
   // Closes the connections that have made a call and whose certificate is invalid at `now`.
   void CloseInvalid(tls::Time now) EXCLUDES_LOCK(mutex_);
+
+  // Logs at most one line a second, and the same line once a minute, because refused clients retry.
+  void Report(const std::string& line) EXCLUDES_LOCK(mutex_);
 
   PeerChains& peers() { return peers_; }
   int64_t refused_handshakes() const { return refused_handshakes_; }
@@ -51,8 +54,6 @@ class TlsConnections {
   };
 
   void Close(const Connection& connection, const std::string& fault) EXCLUDES_LOCK(mutex_);
-  // Logs at most one line a second, and the same line once a minute, because refused clients retry.
-  void Report(const std::string& line) EXCLUDES_LOCK(mutex_);
 
   const std::string listener_;
   PeerChains peers_;

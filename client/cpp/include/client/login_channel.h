@@ -22,6 +22,11 @@ namespace kvorum::client {
 inline constexpr std::string_view kLoginMetadataKey = "authorization";
 inline constexpr std::string_view kLoginScheme = "Basic ";
 
+// Returns the value of kLoginMetadataKey.
+inline std::string LoginHeaderOf(const tls::Login& login) {
+  return std::string(kLoginScheme) + absl::Base64Escape(login.user + ':' + login.password);
+}
+
 // Parses the value of kLoginMetadataKey. Returns nullopt if it is malformed.
 inline std::optional<tls::Login> ParseLogin(std::string_view value) {
   std::string text;
@@ -40,8 +45,7 @@ inline std::optional<tls::Login> ParseLogin(std::string_view value) {
 // do not work without TLS.
 class LoginSender final : public grpc::experimental::ClientInterceptorFactoryInterface {
  public:
-  explicit LoginSender(const tls::Login& login)
-      : value_(std::string(kLoginScheme) + absl::Base64Escape(login.user + ':' + login.password)) {}
+  explicit LoginSender(const tls::Login& login) : value_(LoginHeaderOf(login)) {}
 
   grpc::experimental::Interceptor* CreateClientInterceptor(
       grpc::experimental::ClientRpcInfo* /*call*/) override {
