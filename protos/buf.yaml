@@ -17,7 +17,6 @@ lint:
       - kvorum/v1/tenant_write.proto  # TENANT_ERROR_NONE, which means success, as in raft.proto
     RPC_REQUEST_RESPONSE_UNIQUE:
       - kvorum/v1/cluster.proto  # CheckInitialize and Restore share messages with Initialize
-      - kvorum/v1/raft.proto  # FetchStream carries the messages of Fetch
     RPC_REQUEST_STANDARD_NAME:
       - kvorum/v1/cluster.proto
       - kvorum/v1/entry.proto  # Put takes a PutEntryRequest, and so on
@@ -30,6 +29,9 @@ breaking:
   use: [FILE]
   # A release's descriptor set includes the files of the protoc that wrote it.
   ignore: [google/protobuf]
+  ignore_only:
+    RPC_NO_DELETE:
+      - kvorum/v1/raft.proto  # tests/released allows only the removals that the changelog names
   # Earlier releases left these options to protoc, and buf takes writing down the same name for a
   # change. tests/schema compares the names that result.
   except:

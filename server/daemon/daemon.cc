@@ -238,7 +238,12 @@ Daemon::Daemon(ServerConfig config, MetaProperties properties, std::unique_ptr<C
       raft_observer_(properties_.node_id, metrics_),
       observers_(raft_observer_, health_),
       runner_(static_cast<size_t>(config_.request_queue_max)),
-      peers_(runner_, &ResolveHost, security_),
+      peer_loop_("kv-peers",
+                 [this](absl::FunctionRef<void()> run) {
+                   const EventLoop::Turn turn = runner_.ShareTurn();  // the messages share a sync
+                   run();
+                 }),
+      peers_(peer_loop_, runner_, security_),
       overview_(runner_, properties_.node_id, security_, InventoryAccessOf(config_),
                 [this] { return AskTraffic(etcd_.get(), properties_.node_id, {}); }) {}
 
@@ -354,7 +359,8 @@ void Daemon::StartNode() {
                  .observer = observers_,
                  .recovered = recovered_,
                  .seed = seed,
-                 .listener = kafka_ == nullptr ? listener : &kafka_->feed()});
+                 .listener = kafka_ == nullptr ? listener : &kafka_->feed(),
+                 .flush_peers = [this] { peer_loop_.Flush(); }});
 }
 
 std::optional<MemberFacts> Daemon::ReadFacts() {
@@ -400,7 +406,7 @@ absl::Status Daemon::Listen() {
       [this] { return Diagnose(config_, host_->Describe(), Scrape().body); },
       [this](const auto& request) { return AskTraffic(etcd_.get(), properties_.node_id, request); },
       [this](OverviewMaker::Done done) { overview_.AskOwn(std::move(done)); },
-      config_.stream_stall_timeout, config_.request_forwarding, client_sockets_);
+      config_.stream_stall_timeout, config_.request_forwarding, client_sockets_, peer_loop_);
   KVORUM_RETURN_IF_ERROR(
       server_->Start(ListenersOf(config_, [this](int fd) { kafka_->Adopt(fd); })));
   address_monitor_.Start();

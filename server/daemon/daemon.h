@@ -120,6 +120,7 @@ class Daemon final : public Member {
   rpc::Health health_;
   Observers observers_;
   NodeRunner runner_;
+  http::SharedLoop peer_loop_;
   rpc::PeerClient peers_;
   rpc::ClientSockets client_sockets_;
   TcpBrokerNetwork broker_network_{runner_, client_sockets_};

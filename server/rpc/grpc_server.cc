@@ -48,7 +48,7 @@ GrpcServer::GrpcServer(NodeRunner& runner, RequestObserver& observer, Health& he
                        DiagnosisServiceImpl::Source diagnosis,
                        DiagnosisServiceImpl::TrafficSource traffic,
                        OverviewServiceImpl::Source overview, Duration stall_timeout,
-                       bool forwards_requests, ClientSockets& sockets)
+                       bool forwards_requests, ClientSockets& sockets, http::SharedLoop& peer_loop)
     : security_(std::move(security)),
       budgets_(runner.budgets()),
       stalls_(stall_timeout),
@@ -65,7 +65,8 @@ GrpcServer::GrpcServer(NodeRunner& runner, RequestObserver& observer, Health& he
       peer_cluster_(cluster, ListenerKind::kControllers, security_, check_super_user),
       overview_(std::move(overview), security_),
       client_reflection_(ServiceNames()),
-      health_(health) {}
+      health_(health),
+      peer_loop_(peer_loop) {}
 
 GrpcServer::~GrpcServer() { Shutdown(Duration::zero()); }
 
@@ -73,16 +74,21 @@ absl::Status GrpcServer::Start(const Listeners& listeners) {
   grpc::EnableDefaultHealthCheckService(true);  // process-wide; gRPC has no other way
   std::vector<grpc::Service*> services = {unary_.get(), &cluster_, &diagnosis_,
                                           &pipeline_,   &streams_, &client_reflection_};
+  ListeningServer::Options for_clients = ClientListener(listeners, security_);
+  ListeningServer::Options for_controllers = ControllerListener(listeners, security_);
+  ListeningServer::Options& for_peers = listeners.is_one_address() ? for_clients : for_controllers;
+  peer_server_ =
+      std::make_unique<PeerServer>(peer_loop_, raft_.methods(), security_, for_peers.kind);
+  for_peers.peer = [this](int fd, bool is_tls) { peer_server_->Adopt(fd, is_tls); };
   if (listeners.is_one_address()) {
-    services.insert(services.end(), {&raft_, &overview_, forwarded_.get()});
+    services.insert(services.end(), {&raft_for_others_, &overview_, forwarded_.get()});
   } else {
     // Controllers first: whoever can reach the client listener finds a node that takes part.
-    KVORUM_ASSIGN_OR_RETURN(controller_server_,
-                            Listen(ControllerListener(listeners, security_),
-                                   {&raft_, &peer_cluster_, &overview_, forwarded_.get()}));
+    KVORUM_ASSIGN_OR_RETURN(
+        controller_server_,
+        Listen(for_controllers, {&raft_for_others_, &peer_cluster_, &overview_, forwarded_.get()}));
     health_.Attach(controller_server_->grpc().GetHealthCheckService());
   }
-  ListeningServer::Options for_clients = ClientListener(listeners, security_);
   for_clients.limits.budgets = &budgets_;
   for_clients.on_accepted = [this](int fd) { streams_.sockets().Add(Socket(fd)); };
   KVORUM_ASSIGN_OR_RETURN(client_server_, Listen(for_clients, services, &streams_));
@@ -103,6 +109,9 @@ void GrpcServer::Shutdown(Duration grace) {
     if (*server != nullptr) {
       (*server)->Shutdown(deadline);
     }
+  }
+  if (peer_server_ != nullptr) {
+    peer_server_->Shutdown(deadline);
   }
   streams_.Stop();
   client_server_.reset();

@@ -11,7 +11,8 @@
 #include "server/rpc/cluster/cluster_service.h"
 #include "server/rpc/compat/poller_warmer.h"
 #include "server/rpc/peer/overview_service.h"
-#include "server/rpc/peer/raft_service.h"
+#include "server/rpc/peer/peer_server.h"
+#include "server/rpc/peer/raft_library_service.h"
 #include "server/rpc/transport/health.h"
 #include "server/rpc/transport/listening_server.h"
 #include "server/rpc/transport/reflection_service.h"
@@ -34,7 +35,7 @@ class GrpcServer {
              std::shared_ptr<Security> security, const SuperUserCheck& check_super_user,
              DiagnosisServiceImpl::Source diagnosis, DiagnosisServiceImpl::TrafficSource traffic,
              OverviewServiceImpl::Source overview, Duration stall_timeout, bool forwards_requests,
-             ClientSockets& sockets);
+             ClientSockets& sockets, http::SharedLoop& peer_loop);
   ~GrpcServer();
   GrpcServer(const GrpcServer&) = delete;
   GrpcServer& operator=(const GrpcServer&) = delete;
@@ -58,12 +59,15 @@ class GrpcServer {
   const std::unique_ptr<ClientServices> forwarded_;
   PipelineServiceImpl pipeline_;
   StreamServiceImpl streams_;
-  RaftServiceImpl raft_;
+  const RaftService raft_;
+  RaftLibraryService raft_for_others_{raft_};
   ClusterServiceImpl peer_cluster_;  // for nodes that are to join: they know this listener only
   OverviewServiceImpl overview_;
   ReflectionService client_reflection_;
   Health& health_;
+  http::SharedLoop& peer_loop_;
 
+  std::unique_ptr<PeerServer> peer_server_;
   std::unique_ptr<ListeningServer> client_server_;
   std::unique_ptr<ListeningServer> controller_server_;
   std::unique_ptr<PollerWarmer> warmer_;

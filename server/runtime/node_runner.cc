@@ -63,6 +63,7 @@ void NodeRunner::Start(Parts parts) {
   publisher_ = std::make_unique<PublishRunner>(std::move(parts.publisher),
                                                static_cast<publish::CommittedLog&>(*this));
   listener_ = parts.listener;
+  flush_peers_ = std::move(parts.flush_peers);
   if (listener_ != nullptr) {
     shared_feed_ = std::make_unique<SharedFeed>(*publisher_, *listener_);
   }
@@ -183,6 +184,9 @@ void NodeRunner::OnTimer(Now now) { node_->HandleTimer(now); }
 
 void NodeRunner::OnTurnEnd(Now now) {
   node_->EndTurn(now);
+  if (flush_peers_ != nullptr) {
+    flush_peers_();
+  }
   for (const std::function<void()>& then : at_turn_end_) {
     then();
   }

@@ -54,6 +54,8 @@ class NodeRunner : public PeerResponses,
     const RecoveredState& recovered;
     uint64_t seed = 0;
     CommitListener* listener = nullptr;  // optional
+    // Sends the messages that a turn has produced for other controllers. Optional.
+    std::function<void()> flush_peers = nullptr;
   };
 
   // `max_requests` limits the writes in flight, and separately the reads.
@@ -156,6 +158,7 @@ class NodeRunner : public PeerResponses,
   QueuedRenewals queued_renewals_;
   std::unique_ptr<PublishRunner> publisher_;
   CommitListener* listener_ = nullptr;
+  std::function<void()> flush_peers_;
   std::unique_ptr<CommitFeed> shared_feed_;         // null without a listener
   std::unique_ptr<Node> node_;                      // node's loop only, once started
   bool shutting_down_ = false;                      // node's loop only

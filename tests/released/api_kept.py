@@ -1,8 +1,10 @@
 #!/usr/bin/python3
 """Reports the released services, methods, messages, fields and enum values that a newer descriptor set lacks.
 
+The changelog can excuse methods in an entry that starts with "Removed methods:".
 Usage: api_kept.py RELEASED.pb NEW.pb
 """
+import re
 import sys
 from pathlib import Path
 from typing import Iterator
@@ -48,7 +50,10 @@ def promises(path: str) -> dict[str, object]:
 
 def main(released_path: str, new_path: str) -> int:
     released, new = promises(released_path), promises(new_path)
-    broken = [name for name, promise in released.items() if new.get(name) != promise]
+    changelog = (Path(__file__).parents[2] / "CHANGELOG.md").read_text(encoding="utf-8")
+    removed = re.findall(r"`(\w+/\w+)`", "".join(re.findall(r"^- Removed methods:.*?(?=\n\S)", changelog, re.M | re.S)))
+    broken = [name for name, promise in released.items()
+              if new.get(name) != promise and name.removeprefix("kvorum.v1.") not in removed]
     print(f"{len(released) - len(broken)} of {len(released)} names are as they were")
     for name in broken:
         print(f"changed or gone: {name}")

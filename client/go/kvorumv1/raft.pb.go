@@ -2068,13 +2068,12 @@ const file_kvorum_v1_raft_proto_rawDesc = "" +
 	"\x18RAFT_ERROR_OTHER_PROCESS\x10\r\x12\x15\n" +
 	"\x11RAFT_ERROR_CLONED\x10\x0e\x12\x17\n" +
 	"\x13RAFT_ERROR_PUT_BACK\x10\x0f\x12\x1c\n" +
-	"\x18RAFT_ERROR_OTHER_HISTORY\x10\x102\x94\x06\n" +
+	"\x18RAFT_ERROR_OTHER_HISTORY\x10\x102\xc6\x05\n" +
 	"\vRaftService\x12?\n" +
 	"\x04Vote\x12\x16.kvorum.v1.VoteRequest\x1a\x17.kvorum.v1.VoteResponse\"\x06\xda\xe2\x18\x02\b\x05\x12c\n" +
 	"\x10BeginQuorumEpoch\x12\".kvorum.v1.BeginQuorumEpochRequest\x1a#.kvorum.v1.BeginQuorumEpochResponse\"\x06\xda\xe2\x18\x02\b\x05\x12]\n" +
 	"\x0eEndQuorumEpoch\x12 .kvorum.v1.EndQuorumEpochRequest\x1a!.kvorum.v1.EndQuorumEpochResponse\"\x06\xda\xe2\x18\x02\b\x05\x12B\n" +
-	"\x05Fetch\x12\x17.kvorum.v1.FetchRequest\x1a\x18.kvorum.v1.FetchResponse\"\x06\xda\xe2\x18\x02\b\x05\x12L\n" +
-	"\vFetchStream\x12\x17.kvorum.v1.FetchRequest\x1a\x18.kvorum.v1.FetchResponse\"\x06\xda\xe2\x18\x02\b\x05(\x010\x01\x12Z\n" +
+	"\x05Fetch\x12\x17.kvorum.v1.FetchRequest\x1a\x18.kvorum.v1.FetchResponse\"\x06\xda\xe2\x18\x02\b\x05\x12Z\n" +
 	"\rFetchSnapshot\x12\x1f.kvorum.v1.FetchSnapshotRequest\x1a .kvorum.v1.FetchSnapshotResponse\"\x06\xda\xe2\x18\x02\b\x05\x12T\n" +
 	"\vReadBarrier\x12\x1d.kvorum.v1.ReadBarrierRequest\x1a\x1e.kvorum.v1.ReadBarrierResponse\"\x06\xda\xe2\x18\x02\b\x05\x12Z\n" +
 	"\rForwardWrites\x12\x1f.kvorum.v1.ForwardWritesRequest\x1a .kvorum.v1.ForwardWritesResponse\"\x06\xda\xe2\x18\x02\b\x05\x12`\n" +
@@ -2170,22 +2169,20 @@ var file_kvorum_v1_raft_proto_depIdxs = []int32{
 	11, // 37: kvorum.v1.RaftService.BeginQuorumEpoch:input_type -> kvorum.v1.BeginQuorumEpochRequest
 	13, // 38: kvorum.v1.RaftService.EndQuorumEpoch:input_type -> kvorum.v1.EndQuorumEpochRequest
 	15, // 39: kvorum.v1.RaftService.Fetch:input_type -> kvorum.v1.FetchRequest
-	15, // 40: kvorum.v1.RaftService.FetchStream:input_type -> kvorum.v1.FetchRequest
-	19, // 41: kvorum.v1.RaftService.FetchSnapshot:input_type -> kvorum.v1.FetchSnapshotRequest
-	4,  // 42: kvorum.v1.RaftService.ReadBarrier:input_type -> kvorum.v1.ReadBarrierRequest
-	6,  // 43: kvorum.v1.RaftService.ForwardWrites:input_type -> kvorum.v1.ForwardWritesRequest
-	21, // 44: kvorum.v1.RaftService.UpdateRaftVoter:input_type -> kvorum.v1.UpdateRaftVoterRequest
-	10, // 45: kvorum.v1.RaftService.Vote:output_type -> kvorum.v1.VoteResponse
-	12, // 46: kvorum.v1.RaftService.BeginQuorumEpoch:output_type -> kvorum.v1.BeginQuorumEpochResponse
-	14, // 47: kvorum.v1.RaftService.EndQuorumEpoch:output_type -> kvorum.v1.EndQuorumEpochResponse
-	17, // 48: kvorum.v1.RaftService.Fetch:output_type -> kvorum.v1.FetchResponse
-	17, // 49: kvorum.v1.RaftService.FetchStream:output_type -> kvorum.v1.FetchResponse
-	20, // 50: kvorum.v1.RaftService.FetchSnapshot:output_type -> kvorum.v1.FetchSnapshotResponse
-	5,  // 51: kvorum.v1.RaftService.ReadBarrier:output_type -> kvorum.v1.ReadBarrierResponse
-	7,  // 52: kvorum.v1.RaftService.ForwardWrites:output_type -> kvorum.v1.ForwardWritesResponse
-	22, // 53: kvorum.v1.RaftService.UpdateRaftVoter:output_type -> kvorum.v1.UpdateRaftVoterResponse
-	45, // [45:54] is the sub-list for method output_type
-	36, // [36:45] is the sub-list for method input_type
+	19, // 40: kvorum.v1.RaftService.FetchSnapshot:input_type -> kvorum.v1.FetchSnapshotRequest
+	4,  // 41: kvorum.v1.RaftService.ReadBarrier:input_type -> kvorum.v1.ReadBarrierRequest
+	6,  // 42: kvorum.v1.RaftService.ForwardWrites:input_type -> kvorum.v1.ForwardWritesRequest
+	21, // 43: kvorum.v1.RaftService.UpdateRaftVoter:input_type -> kvorum.v1.UpdateRaftVoterRequest
+	10, // 44: kvorum.v1.RaftService.Vote:output_type -> kvorum.v1.VoteResponse
+	12, // 45: kvorum.v1.RaftService.BeginQuorumEpoch:output_type -> kvorum.v1.BeginQuorumEpochResponse
+	14, // 46: kvorum.v1.RaftService.EndQuorumEpoch:output_type -> kvorum.v1.EndQuorumEpochResponse
+	17, // 47: kvorum.v1.RaftService.Fetch:output_type -> kvorum.v1.FetchResponse
+	20, // 48: kvorum.v1.RaftService.FetchSnapshot:output_type -> kvorum.v1.FetchSnapshotResponse
+	5,  // 49: kvorum.v1.RaftService.ReadBarrier:output_type -> kvorum.v1.ReadBarrierResponse
+	7,  // 50: kvorum.v1.RaftService.ForwardWrites:output_type -> kvorum.v1.ForwardWritesResponse
+	22, // 51: kvorum.v1.RaftService.UpdateRaftVoter:output_type -> kvorum.v1.UpdateRaftVoterResponse
+	44, // [44:52] is the sub-list for method output_type
+	36, // [36:44] is the sub-list for method input_type
 	36, // [36:36] is the sub-list for extension type_name
 	36, // [36:36] is the sub-list for extension extendee
 	0,  // [0:36] is the sub-list for field type_name

@@ -22,7 +22,6 @@ const (
 	RaftService_BeginQuorumEpoch_FullMethodName = "/kvorum.v1.RaftService/BeginQuorumEpoch"
 	RaftService_EndQuorumEpoch_FullMethodName   = "/kvorum.v1.RaftService/EndQuorumEpoch"
 	RaftService_Fetch_FullMethodName            = "/kvorum.v1.RaftService/Fetch"
-	RaftService_FetchStream_FullMethodName      = "/kvorum.v1.RaftService/FetchStream"
 	RaftService_FetchSnapshot_FullMethodName    = "/kvorum.v1.RaftService/FetchSnapshot"
 	RaftService_ReadBarrier_FullMethodName      = "/kvorum.v1.RaftService/ReadBarrier"
 	RaftService_ForwardWrites_FullMethodName    = "/kvorum.v1.RaftService/ForwardWrites"
@@ -42,8 +41,6 @@ type RaftServiceClient interface {
 	// Long-polls for records. A fetch at offset N acknowledges that all records below N are durable
 	// on the sender.
 	Fetch(ctx context.Context, in *FetchRequest, opts ...grpc.CallOption) (*FetchResponse, error)
-	// Runs a sequence of fetches on one call. Each is answered before the next is read.
-	FetchStream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[FetchRequest, FetchResponse], error)
 	// Returns one chunk of a snapshot to a replica that is behind the start of the leader's log
 	// (KIP-630).
 	FetchSnapshot(ctx context.Context, in *FetchSnapshotRequest, opts ...grpc.CallOption) (*FetchSnapshotResponse, error)
@@ -105,19 +102,6 @@ func (c *raftServiceClient) Fetch(ctx context.Context, in *FetchRequest, opts ..
 	return out, nil
 }
 
-func (c *raftServiceClient) FetchStream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[FetchRequest, FetchResponse], error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &RaftService_ServiceDesc.Streams[0], RaftService_FetchStream_FullMethodName, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	x := &grpc.GenericClientStream[FetchRequest, FetchResponse]{ClientStream: stream}
-	return x, nil
-}
-
-// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
-type RaftService_FetchStreamClient = grpc.BidiStreamingClient[FetchRequest, FetchResponse]
-
 func (c *raftServiceClient) FetchSnapshot(ctx context.Context, in *FetchSnapshotRequest, opts ...grpc.CallOption) (*FetchSnapshotResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(FetchSnapshotResponse)
@@ -171,8 +155,6 @@ type RaftServiceServer interface {
 	// Long-polls for records. A fetch at offset N acknowledges that all records below N are durable
 	// on the sender.
 	Fetch(context.Context, *FetchRequest) (*FetchResponse, error)
-	// Runs a sequence of fetches on one call. Each is answered before the next is read.
-	FetchStream(grpc.BidiStreamingServer[FetchRequest, FetchResponse]) error
 	// Returns one chunk of a snapshot to a replica that is behind the start of the leader's log
 	// (KIP-630).
 	FetchSnapshot(context.Context, *FetchSnapshotRequest) (*FetchSnapshotResponse, error)
@@ -205,9 +187,6 @@ func (UnimplementedRaftServiceServer) EndQuorumEpoch(context.Context, *EndQuorum
 }
 func (UnimplementedRaftServiceServer) Fetch(context.Context, *FetchRequest) (*FetchResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method Fetch not implemented")
-}
-func (UnimplementedRaftServiceServer) FetchStream(grpc.BidiStreamingServer[FetchRequest, FetchResponse]) error {
-	return status.Errorf(codes.Unimplemented, "method FetchStream not implemented")
 }
 func (UnimplementedRaftServiceServer) FetchSnapshot(context.Context, *FetchSnapshotRequest) (*FetchSnapshotResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method FetchSnapshot not implemented")
@@ -313,13 +292,6 @@ func _RaftService_Fetch_Handler(srv interface{}, ctx context.Context, dec func(i
 	}
 	return interceptor(ctx, in, info, handler)
 }
-
-func _RaftService_FetchStream_Handler(srv interface{}, stream grpc.ServerStream) error {
-	return srv.(RaftServiceServer).FetchStream(&grpc.GenericServerStream[FetchRequest, FetchResponse]{ServerStream: stream})
-}
-
-// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
-type RaftService_FetchStreamServer = grpc.BidiStreamingServer[FetchRequest, FetchResponse]
 
 func _RaftService_FetchSnapshot_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(FetchSnapshotRequest)
@@ -433,13 +405,6 @@ var RaftService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _RaftService_UpdateRaftVoter_Handler,
 		},
 	},
-	Streams: []grpc.StreamDesc{
-		{
-			StreamName:    "FetchStream",
-			Handler:       _RaftService_FetchStream_Handler,
-			ServerStreams: true,
-			ClientStreams: true,
-		},
-	},
+	Streams:  []grpc.StreamDesc{},
 	Metadata: "kvorum/v1/raft.proto",
 }

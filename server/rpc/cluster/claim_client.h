@@ -1,18 +1,16 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <memory>
+#include <set>
 
 #include "absl/status/statusor.h"
-#include "kvorum/v1/cluster.grpc.pb.h"
+#include "kvorum/v1/cluster.pb.h"
 #include "server/base/ids.h"
 #include "server/base/mutex.h"
 #include "server/base/worker_pool.h"
-#include "server/net/host_lookup.h"
 #include "server/raft/voter_set.h"
-#include "server/rpc/compat/callback_threads.h"
-#include "server/rpc/peer/peer_channels.h"
+#include "server/rpc/peer/peer_calls.h"
 
 namespace kvorum::rpc {
 
@@ -35,24 +33,16 @@ class ClaimClient {
   void Stop() EXCLUDES_LOCK(mutex_);
 
  private:
-  struct Call;
-
-  void Finish(const raft::Voter& voter, const absl::StatusOr<v1::BirthResponse>& answer)
+  void Finish(const ReplicaKey& voter, const absl::StatusOr<v1::BirthResponse>& answer)
       EXCLUDES_LOCK(mutex_);
-  void LookUp(const raft::PeerAddress& address) REQUIRES_LOCK(mutex_);
-  void EndCalls() EXCLUDES_LOCK(mutex_);
 
-  // First, because a channel can be destroyed on the thread that ends its last call.
-  CallbackThreads threads_;
-  const std::shared_ptr<Security> security_;
   const OnAnswer on_answer_;
-  HostLookup lookup_;
+  http::SharedLoop loop_{"kv-claims"};
+  PeerCalls calls_;
   Mutex mutex_;
   CondVar ended_;
-  PeerChannels channels_ GUARDED_BY(mutex_);
-  std::map<ReplicaKey, std::unique_ptr<Call>> calls_ GUARDED_BY(mutex_);  // in flight
-  bool is_stopped_ GUARDED_BY(mutex_) = false;
-  WorkerPool worker_{1};  // last, because its tasks use the other members
+  std::set<ReplicaKey> asked_ GUARDED_BY(mutex_);  // whose answer has not been handled
+  WorkerPool worker_{1};                           // last, because its tasks use the other members
 };
 
 }  // namespace kvorum::rpc

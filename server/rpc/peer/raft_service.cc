@@ -1,183 +1,92 @@
 #include "server/rpc/peer/raft_service.h"
 
-#include <optional>
+#include <type_traits>
 #include <utility>
 #include <variant>
 
-#include "server/base/overloaded.h"
+#include "server/base/status_macros.h"
 #include "server/rpc/peer/raft_codec.h"
-#include "server/rpc/transport/status_codec.h"
+#include "server/rpc/peer/raft_methods.h"
+#include "server/rpc/transport/message_codec.h"
 
 namespace kvorum::rpc {
 namespace {
 
-template <typename CoreResponse, typename Response>
-void WriteAnswer(const raft::RaftResponse& answer, grpc::ByteBuffer* bytes) {
-  Response message;
-  Encode(std::get<CoreResponse>(answer), message);
-  WriteResponse(message, bytes);
+// Returns the request if its sender is the caller.
+template <typename Request>
+absl::StatusOr<Request> AdmitRequest(Security& security, const Evidence& caller,
+                                     std::string_view bytes) {
+  Request request;
+  KVORUM_RETURN_IF_ERROR(ParseRequest(bytes, request));
+  KVORUM_RETURN_IF_ERROR(security.CheckCaller(caller, NodeId(request.header().sender().node_id())));
+  return request;
 }
 
-template <typename CoreResponse, typename Response>
-struct RaftReplier {
-  grpc::ServerUnaryReactor* reactor;
-  grpc::ByteBuffer* response;
+// Serves a method whose messages belong to the consensus core.
+template <typename Request, typename Response>
+RaftService::Method ForCore(RaftMethod<Request, Response> method, NodeRunner& runner,
+                            const std::shared_ptr<Security>& security) {
+  using CoreResponse = typename decltype(Decode(Response()))::value_type;
+  return {method.path, [&runner, security](const Evidence& caller, std::string_view bytes,
+                                           RaftService::Reply reply) {
+            const absl::StatusOr<Request> request = AdmitRequest<Request>(*security, caller, bytes);
+            auto decoded = request.ok() ? Decode(*request) : request.status();
+            if (!decoded.ok()) {
+              return reply(decoded.status());
+            }
+            runner.Call(
+                Lane::kUrgent,
+                [reply = std::move(reply)](const auto& answer) {
+                  if constexpr (std::is_same_v<decltype(answer), const absl::Status&>) {
+                    reply(answer);
+                  } else {
+                    Response response;
+                    Encode(std::get<CoreResponse>(answer), response);
+                    reply(response.SerializeAsString());
+                  }
+                },
+                [message = raft::RaftRequest(*std::move(decoded))](Node& node, Now now,
+                                                                   auto done) mutable {
+                  node.HandleRaftRequest(now, std::move(message), std::move(done));
+                });
+          }};
+}
 
-  void operator()(const raft::RaftResponse& answer) const {
-    WriteAnswer<CoreResponse, Response>(answer, response);
-    reactor->Finish(grpc::Status::OK);
-  }
-  void operator()(const absl::Status& refused) const { reactor->Finish(ToGrpcStatus(refused)); }
-};
-
-template <typename Request>
-std::optional<NodeId> SenderOf(const Request& request) {
-  return NodeId(request.header().sender().node_id());
+// Serves a method that the node handles itself.
+template <typename Request, typename Response>
+RaftService::Method ForNode(RaftMethod<Request, Response> method, NodeRunner& runner,
+                            const std::shared_ptr<Security>& security, Lane lane,
+                            void (Node::*handle)(Now, const Request&, Node::Done<Response>)) {
+  return {method.path,
+          [&runner, security, lane, handle](const Evidence& caller, std::string_view bytes,
+                                            RaftService::Reply reply) {
+            absl::StatusOr<Request> request = AdmitRequest<Request>(*security, caller, bytes);
+            if (!request.ok()) {
+              return reply(request.status());
+            }
+            const auto sender = static_cast<uint64_t>(request->header().sender().node_id());
+            runner.Call(
+                lane,
+                [reply = std::move(reply)](const absl::StatusOr<Response>& response) {
+                  response.ok() ? reply(response->SerializeAsString()) : reply(response.status());
+                },
+                [handle, message = *std::move(request)](Node& node, Now now, auto done) {
+                  (node.*handle)(now, message, std::move(done));
+                },
+                sender);
+          }};
 }
 
 }  // namespace
 
-using Reactor = grpc::ServerUnaryReactor;
-
-template <typename Request, typename Replier>
-void RaftServiceImpl::Answer(const Context& context, const Bytes* request, const Replier& reply) {
-  const absl::StatusOr<Request> parsed = ParseRequest<Request>(request);
-  if (!parsed.ok()) {
-    reply(parsed.status());
-    return;
-  }
-  absl::Status status = security_->CheckCaller(context, SenderOf(*parsed));
-  auto decoded = Decode(*parsed);
-  status.Update(decoded.status());
-  if (!status.ok()) {
-    reply(status);
-    return;
-  }
-  runner_.Call(
-      Lane::kUrgent, reply,
-      [message = raft::RaftRequest(*std::move(decoded))](Node& node, Now now, auto done) mutable {
-        node.HandleRaftRequest(now, std::move(message), std::move(done));
-      });
-}
-
-template <typename Request, typename Response, typename CoreResponse>
-Reactor* RaftServiceImpl::Handle(Context* context, const Bytes* request, Bytes* response) {
-  grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
-  Answer<Request>(*context, request, RaftReplier<CoreResponse, Response>{reactor, response});
-  return reactor;
-}
-
-// One call of FetchStream: reads, waits for the node, writes, and only then reads again, so it
-// needs no lock. Owns itself until OnDone.
-class RaftServiceImpl::Fetches final : public grpc::ServerBidiReactor<Bytes, Bytes> {
- public:
-  Fetches(RaftServiceImpl& service, const Context& context) : service_(service), context_(context) {
-    StartRead(&request_);
-  }
-
-  void OnReadDone(bool ok) override {
-    if (!ok) {
-      Finish(grpc::Status::OK);
-      return;
-    }
-    service_.Answer<v1::FetchRequest>(
-        context_, &request_,
-        Overloaded{[this](const absl::Status& refused) { Finish(ToGrpcStatus(refused)); },
-                   [this](const raft::RaftResponse& answer) {
-                     WriteAnswer<raft::FetchResponse, v1::FetchResponse>(answer, &response_);
-                     StartWrite(&response_);
-                   }});
-  }
-
-  void OnWriteDone(bool ok) override {
-    response_.Clear();
-    if (ok) {
-      StartRead(&request_);
-    } else {
-      Finish(grpc::Status::CANCELLED);
-    }
-  }
-
-  void OnDone() override { delete this; }
-
- private:
-  RaftServiceImpl& service_;
-  const Context& context_;
-  Bytes request_;
-  Bytes response_;
-};
-
-grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* RaftServiceImpl::FetchStream(
-    Context* context) {
-  return new Fetches(*this, *context);
-}
-
-Reactor* RaftServiceImpl::Vote(Context* context, const Bytes* request, Bytes* response) {
-  return Handle<v1::VoteRequest, v1::VoteResponse, raft::VoteResponse>(context, request, response);
-}
-
-Reactor* RaftServiceImpl::BeginQuorumEpoch(Context* context, const Bytes* request,
-                                           Bytes* response) {
-  return Handle<v1::BeginQuorumEpochRequest, v1::BeginQuorumEpochResponse,
-                raft::BeginQuorumEpochResponse>(context, request, response);
-}
-
-Reactor* RaftServiceImpl::EndQuorumEpoch(Context* context, const Bytes* request, Bytes* response) {
-  return Handle<v1::EndQuorumEpochRequest, v1::EndQuorumEpochResponse,
-                raft::EndQuorumEpochResponse>(context, request, response);
-}
-
-Reactor* RaftServiceImpl::Fetch(Context* context, const Bytes* request, Bytes* response) {
-  return Handle<v1::FetchRequest, v1::FetchResponse, raft::FetchResponse>(context, request,
-                                                                          response);
-}
-
-Reactor* RaftServiceImpl::FetchSnapshot(Context* context, const Bytes* request, Bytes* response) {
-  return Handle<v1::FetchSnapshotRequest, v1::FetchSnapshotResponse, raft::FetchSnapshotResponse>(
-      context, request, response);
-}
-
-template <typename Request, typename Response>
-Reactor* RaftServiceImpl::CallNode(Context* context, const Bytes* request, Bytes* response,
-                                   Lane lane, NodeMethod<Request, Response> method) {
-  Reactor* reactor = context->DefaultReactor();
-  absl::StatusOr<Request> parsed = ParseRequest<Request>(request);
-  const absl::Status status =
-      parsed.ok() ? security_->CheckCaller(*context, SenderOf(*parsed)) : parsed.status();
-  if (!status.ok()) {
-    reactor->Finish(ToGrpcStatus(status));
-    return reactor;
-  }
-  const auto sender = static_cast<uint64_t>(parsed->header().sender().node_id());
-  runner_.Call(
-      lane,
-      [reactor, response](const absl::StatusOr<Response>& answer) {
-        if (answer.ok()) {
-          WriteResponse(*answer, response);
-        }
-        reactor->Finish(ToGrpcStatus(answer.status()));
-      },
-      [method, message = *std::move(parsed)](Node& node, Now now, auto done) {
-        (node.*method)(now, message, std::move(done));
-      },
-      sender);
-  return reactor;
-}
-
-Reactor* RaftServiceImpl::ReadBarrier(Context* context, const Bytes* request, Bytes* response) {
-  // Urgent: one of them stands for many reads.
-  return CallNode<v1::ReadBarrierRequest, v1::ReadBarrierResponse>(
-      context, request, response, Lane::kUrgent, &Node::HandleReadBarrier);
-}
-
-Reactor* RaftServiceImpl::ForwardWrites(Context* context, const Bytes* request, Bytes* response) {
-  return CallNode<v1::ForwardWritesRequest, v1::ForwardWritesResponse>(
-      context, request, response, Lane::kClient, &Node::HandleForwardWrites);
-}
-
-Reactor* RaftServiceImpl::UpdateRaftVoter(Context* context, const Bytes* request, Bytes* response) {
-  return Handle<v1::UpdateRaftVoterRequest, v1::UpdateRaftVoterResponse, raft::UpdateVoterResponse>(
-      context, request, response);
-}
+RaftService::RaftService(NodeRunner& runner, const std::shared_ptr<Security>& security)
+    : methods_{ForCore(kFetch, runner, security),
+               // A barrier is urgent, because it stands for many reads.
+               ForNode(kReadBarrier, runner, security, Lane::kUrgent, &Node::HandleReadBarrier),
+               ForNode(kForwardWrites, runner, security, Lane::kClient, &Node::HandleForwardWrites),
+               ForCore(kVote, runner, security), ForCore(kBeginQuorumEpoch, runner, security),
+               ForCore(kEndQuorumEpoch, runner, security),
+               ForCore(kFetchSnapshot, runner, security),
+               ForCore(kUpdateRaftVoter, runner, security)} {}
 
 }  // namespace kvorum::rpc

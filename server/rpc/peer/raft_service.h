@@ -1,64 +1,36 @@
 #pragma once
 
+#include <functional>
 #include <memory>
-#include <utility>
+#include <string>
+#include <string_view>
+#include <vector>
 
-#include "kvorum/v1/raft.grpc.pb.h"
-#include "server/rpc/transport/message_codec.h"
+#include "absl/status/statusor.h"
 #include "server/rpc/transport/security.h"
 #include "server/runtime/node_runner.h"
 
 namespace kvorum::rpc {
 
-// What controllers ask each other, on their listener: decodes, posts, encodes. A status but OK
-// means that the request was malformed or was not taken; every outcome of the protocol is in the
-// response. Owned by GrpcServer; called by gRPC's threads, answers from node's loop.
-class RaftServiceImpl final
-    : public RawMethods<v1::RaftService::Service, v1::RaftService::WithRawCallbackMethod_Vote,
-                        v1::RaftService::WithRawCallbackMethod_BeginQuorumEpoch,
-                        v1::RaftService::WithRawCallbackMethod_EndQuorumEpoch,
-                        v1::RaftService::WithRawCallbackMethod_Fetch,
-                        v1::RaftService::WithRawCallbackMethod_FetchStream,
-                        v1::RaftService::WithRawCallbackMethod_FetchSnapshot,
-                        v1::RaftService::WithRawCallbackMethod_ReadBarrier,
-                        v1::RaftService::WithRawCallbackMethod_ForwardWrites,
-                        v1::RaftService::WithRawCallbackMethod_UpdateRaftVoter> {
+// Implements RaftService for any transport. A handler decodes its request, checks the caller, and
+// passes the request to the node loop. An error means that the request was malformed or refused,
+// because every outcome of the protocol is in the response. Thread-safe.
+class RaftService {
  public:
-  using Context = grpc::CallbackServerContext;
-  using Reactor = grpc::ServerUnaryReactor;
-  using Bytes = grpc::ByteBuffer;
+  // Called once with the serialized response, on the node loop or inside the handler.
+  using Reply = std::function<void(absl::StatusOr<std::string>)>;
 
-  RaftServiceImpl(NodeRunner& runner, std::shared_ptr<Security> security)
-      : runner_(runner), security_(std::move(security)) {}
+  struct Method {
+    const char* path;
+    std::function<void(const Evidence& caller, std::string_view request, Reply reply)> handle;
+  };
 
-  Reactor* Vote(Context* context, const Bytes* request, Bytes* response) override;
-  Reactor* BeginQuorumEpoch(Context* context, const Bytes* request, Bytes* response) override;
-  Reactor* EndQuorumEpoch(Context* context, const Bytes* request, Bytes* response) override;
-  Reactor* Fetch(Context* context, const Bytes* request, Bytes* response) override;
-  grpc::ServerBidiReactor<Bytes, Bytes>* FetchStream(Context* context) override;
-  Reactor* FetchSnapshot(Context* context, const Bytes* request, Bytes* response) override;
-  Reactor* ReadBarrier(Context* context, const Bytes* request, Bytes* response) override;
-  Reactor* ForwardWrites(Context* context, const Bytes* request, Bytes* response) override;
-  Reactor* UpdateRaftVoter(Context* context, const Bytes* request, Bytes* response) override;
+  RaftService(NodeRunner& runner, const std::shared_ptr<Security>& security);
+
+  const std::vector<Method>& methods() const { return methods_; }
 
  private:
-  class Fetches;
-
-  // Serves a call that is for the node rather than for Raft.
-  template <typename Request, typename Response>
-  using NodeMethod = void (Node::*)(Now, const Request&, Node::Done<Response>);
-  template <typename Request, typename Response>
-  Reactor* CallNode(Context* context, const Bytes* request, Bytes* response, Lane lane,
-                    NodeMethod<Request, Response> method);
-
-  // `request` is carried out if its sender is who called.
-  template <typename Request, typename Replier>
-  void Answer(const Context& context, const Bytes* request, const Replier& reply);
-  template <typename Request, typename Response, typename CoreResponse>
-  Reactor* Handle(Context* context, const Bytes* request, Bytes* response);
-
-  NodeRunner& runner_;
-  const std::shared_ptr<Security> security_;
+  std::vector<Method> methods_;
 };
 
 }  // namespace kvorum::rpc

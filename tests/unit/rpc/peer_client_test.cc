@@ -14,6 +14,7 @@
 #include <utility>
 #include <variant>
 
+#include "kvorum/v1/raft.grpc.pb.h"
 #include "server/rpc/peer/raft_codec.h"
 #include "tests/unit/rpc/far_link.h"
 
@@ -50,26 +51,20 @@ class Granter final : public v1::RaftService::Service {
     return grpc::Status::OK;
   }
 
-  grpc::Status Fetch(grpc::ServerContext*, const v1::FetchRequest* request,
+  grpc::Status Fetch(grpc::ServerContext* context, const v1::FetchRequest* request,
                      v1::FetchResponse* response) override {
+    if (is_silent) {
+      while (!context->IsCancelled()) {
+        ::poll(nullptr, 0, 1);
+      }
+      ++cancelled;
+    }
     Encode(raft::FetchResponse{.round = request->round()}, *response);
     return grpc::Status::OK;
   }
 
-  grpc::Status FetchStream(
-      grpc::ServerContext* context,
-      grpc::ServerReaderWriter<v1::FetchResponse, v1::FetchRequest>* stream) override {
-    for (v1::FetchRequest request; stream->Read(&request); ++streamed) {
-      v1::FetchResponse response;
-      if (Fetch(context, &request, &response).ok() && !is_silent_on_streams) {
-        stream->Write(response);
-      }
-    }
-    return grpc::Status::OK;
-  }
-
-  std::atomic<bool> is_silent_on_streams = false;
-  std::atomic<int> streamed = 0;
+  std::atomic<bool> is_silent = false;
+  std::atomic<int> cancelled = 0;
 
  private:
   int port_ = 0;
@@ -88,7 +83,8 @@ bool IsAnswer(const Outcome& outcome) {
 // Requests a vote from one peer and waits for the result.
 class Asker final : private PeerResponses {
  public:
-  explicit Asker(HostLookup::Resolver resolver) : client_(*this, std::move(resolver)) {}
+  explicit Asker(HostLookup::Resolver resolver)
+      : client_(loop_, *this, Security::None(), std::move(resolver)) {}
   ~Asker() override { client_.Stop(); }
 
   Outcome Ask(const raft::PeerAddress& address, raft::RaftRequest request = raft::VoteRequest(),
@@ -105,6 +101,7 @@ class Asker final : private PeerResponses {
     send.request = std::move(request);
     send.timeout = timeout;
     client_.Send(std::move(send));
+    loop_.Flush();
     return outcome.get();
   }
 
@@ -132,6 +129,7 @@ class Asker final : private PeerResponses {
   std::mutex mutex_;
   std::promise<Outcome> outcome_;
   uint64_t asked_ = 0;
+  http::SharedLoop loop_{"test"};
   PeerClient client_;
 };
 
@@ -161,6 +159,46 @@ TEST(PeerClientTest, PeerWhoseNameWasMissingIsFound) {
   EXPECT_EQ(std::get<raft::SendFailure>(asker.Ask(address)), raft::SendFailure::kOther);
   *is_missing = false;
   EXPECT_TRUE(asker.AskUntilAnswered(address, seconds(5)));
+}
+
+TEST(PeerClientTest, TriesTheNextAddressOfAName) {
+  const Granter peer("127.0.0.3");
+  Asker asker([](const std::string&, uint16_t port) {
+    return SocketAddresses{At("127.0.0.2", port)[0], At("127.0.0.3", port)[0]};
+  });
+  EXPECT_TRUE(IsAnswer(asker.Ask({"peer", peer.port()})));
+}
+
+TEST(PeerClientTest, ANameThatDisappearsKeepsItsAddress) {
+  std::optional<Granter> peer("127.0.0.1");
+  const auto lookups = std::make_shared<std::atomic<int>>(0);
+  Asker asker([lookups](const std::string&, uint16_t port) {
+    return ++*lookups > 1 ? SocketAddresses() : At("127.0.0.1", port);
+  });
+  const raft::PeerAddress address{"peer", peer->port()};
+  ASSERT_TRUE(IsAnswer(asker.Ask(address)));
+  peer.reset();
+  while (*lookups < 3) {
+    ASSERT_FALSE(IsAnswer(asker.Ask(address)));
+  }
+  peer.emplace("127.0.0.1", address.port);
+  EXPECT_TRUE(IsAnswer(asker.Ask(address)));
+}
+
+TEST(PeerClientTest, LeavesASilentPeerWhoseNameHasMoved) {
+  Granter old("127.0.0.2");
+  const Granter moved("127.0.0.3", old.port());
+  const Flag has_moved = std::make_shared<std::atomic<bool>>(false);
+  Asker asker([has_moved](const std::string&, uint16_t port) {
+    return At(*has_moved ? "127.0.0.3" : "127.0.0.2", port);
+  });
+  const raft::PeerAddress address{"peer", old.port()};
+  ASSERT_TRUE(IsAnswer(asker.Ask(address)));
+  old.is_silent = *has_moved = true;
+  int failures = 0;
+  while (!IsAnswer(asker.Ask(address, raft::FetchRequest(), milliseconds(300)))) {
+    ASSERT_LT(++failures, 10);  // well before the connection counts as stale
+  }
 }
 
 TEST(PeerClientTest, SilentNameServerDoesNotDelayTheNewsOfARefusal) {
@@ -198,21 +236,24 @@ std::optional<raft::SendFailure> FetchFor(Asker& asker, const Granter& peer, Dur
   return std::nullopt;
 }
 
-TEST(PeerClientTest, FetchesInARowTakeStreamsWhichTellOfADeath) {
+TEST(PeerClientTest, FetchesInARowOutlastTheirTimeoutAndReportADeath) {
   Granter peer("127.0.0.1");
   Asker asker(&ResolveHost);
   EXPECT_EQ(FetchFor(asker, peer, milliseconds(1500)), std::nullopt);  // longer than a timeout
-  EXPECT_GT(peer.streamed, FetchMode::kMinFetches);
   peer.Kill();
   EXPECT_NE(FetchFor(asker, peer, seconds(5)), std::nullopt);
   EXPECT_EQ(FetchFor(asker, peer, seconds(5)), raft::SendFailure::kRefused);
 }
 
-TEST(PeerClientTest, FetchOnASilentStreamTimesOut) {
+TEST(PeerClientTest, AFetchWithoutAResponseTimesOutAndIsCancelled) {
   Granter peer("127.0.0.1");
-  peer.is_silent_on_streams = true;
+  peer.is_silent = true;
   Asker asker(&ResolveHost);
   EXPECT_EQ(FetchFor(asker, peer, seconds(5)), raft::SendFailure::kOther);
+  peer.is_silent = false;
+  while (peer.cancelled == 0) {
+    ASSERT_EQ(FetchFor(asker, peer, milliseconds(1)), std::nullopt);
+  }
 }
 
 TEST(PeerClientTest, PeerAQuarterOfASecondAwayAnswers) {
