@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"sync"
 	"syscall"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -13,7 +12,7 @@ import (
 // footprintRows measure the heap that one item takes, beside what the leader counts for it. Keys have 41 bytes.
 func footprintRows() (rows []row) {
 	add := func(name string, count int, isStored bool, create func(t *trial, start, end int)) {
-		rows = append(rows, row{footprintPrefix + name, false, func(t *trial) []metric {
+		rows = append(rows, row{footprintPrefix + name, func(t *trial) []metric {
 			return t.footprint(max(1, int(float64(count)**scale)), isStored, create)
 		}})
 	}
@@ -31,16 +30,7 @@ func footprintRows() (rows []row) {
 		})
 	}
 	add("lease", 20_000, true, func(t *trial, start, end int) {
-		var granting sync.WaitGroup
-		for caller := range 64 {
-			granting.Go(func() {
-				for i := start + caller; i < end; i += 64 {
-					_, err := t.client.Grant(t.ctx, 3600)
-					cluster.Must(t, err)
-				}
-			})
-		}
-		granting.Wait()
+		t.inParallel(end-start, func(int) { must(t.client.Grant(t.ctx, 3600))(t) })
 	})
 	add("tenant", 450, true, func(t *trial, start, end int) {
 		if start == 0 {

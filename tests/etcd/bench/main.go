@@ -1,8 +1,9 @@
 // Bench compares Kvorum with etcd, or with another build of Kvorum, through etcd's own client.
 //
-// Each round starts three new members of each server, with fsync, and the servers take turns to go first.
-// The report has the medians of the rounds, and the most failed writes of any round.
-// Arguments are regular expressions that select rows by their whole name.
+// Each server has three members, with fsync. The sets "headline" and "wide" keep both clusters running, and report
+// the medians of short slices in which they take turns. The set "scenarios" starts new clusters for each round, and
+// reports the medians of the rounds, and the most failed writes of any round.
+// Arguments are regular expressions that select sets or rows by their whole name.
 package main
 
 import (
@@ -20,8 +21,8 @@ import (
 )
 
 var (
-	rounds   = flag.Int("rounds", 9, "the number of rounds")
-	duration = flag.Duration("duration", 3*time.Second, "the length of a measurement")
+	rounds   = flag.Int("rounds", 0, "the number of pairs of slices, or of rounds (default: 11 for headline, 7 for wide and 9 for scenarios)")
+	duration = flag.Duration("duration", 0, "the length of a measurement (default: 240ms for headline, 40ms for wide and 3s for scenarios)")
 	scale    = flag.Float64("scale", 1, "multiply the amounts of data and of idle watches by this")
 	only     = flag.String("only", "", "run only kvorum, etcd or other")
 	bin      = flag.String("bin", "build/release/bin", "the directory of kvorumd and kvorumctl")
@@ -36,39 +37,39 @@ type metric struct {
 	value float64
 }
 
+func scenarioDuration() time.Duration { return cmp.Or(*duration, 3*time.Second) }
+
+// row is a scenario.
 type row struct {
 	name    string
-	tls     bool
 	measure func(*trial) []metric
 }
 
 // Rows with these prefixes need tenants, so they leave out etcd.
 const costlyPrefix, footprintPrefix = "costly-", "footprint-"
 
+func allStages() []stage {
+	return []stage{
+		headlineStage(false), headlineStage(true), readStage(), writeStage(), serviceStage(), userStage(), ownPortStage(), tlsStage(),
+		mutualTLSStage(), fileStage(1), fileStage(100),
+	}
+}
+
 func allRows() (rows []row) {
-	for _, callers := range []int{1, 16, 64, 256} {
-		rows = append(rows, row{fmt.Sprint("put-", callers), false, func(t *trial) []metric { return t.puts(callers) }})
-	}
-	for _, callers := range []int{16, 64, 256} {
-		rows = append(rows, row{fmt.Sprint("put-tls-", callers), true, func(t *trial) []metric { return t.puts(callers) }})
-	}
-	for _, callers := range []int{1, 16, 64, 256} {
-		rows = append(rows, row{fmt.Sprint("get-", callers), false, func(t *trial) []metric { return t.gets(callers) }})
-	}
 	rows = append(rows,
-		row{"update", false, (*trial).updates},
-		row{"list-paged", false, func(t *trial) []metric { return t.lists(500) }},
-		row{"list-whole", false, func(t *trial) []metric { return t.lists(0) }},
-		row{"idle-watches", false, (*trial).idleWatches},
-		row{"failover", false, (*trial).failover},
-		row{"memory", false, (*trial).memory},
-		row{"many-keys", false, func(t *trial) []metric { return t.growth(false) }},
-		row{"long-history", false, func(t *trial) []metric { return t.growth(true) }},
-		row{"upkeep", false, (*trial).upkeep},
-		row{"neighbour", false, (*trial).besideFlood},
-		row{"deletion", false, (*trial).besideDeletion})
+		row{"update", (*trial).updates},
+		row{"list-paged", func(t *trial) []metric { return t.lists(500) }},
+		row{"list-whole", func(t *trial) []metric { return t.lists(0) }},
+		row{"idle-watches", (*trial).idleWatches},
+		row{"failover", (*trial).failover},
+		row{"memory", (*trial).memory},
+		row{"many-keys", func(t *trial) []metric { return t.growth(false) }},
+		row{"long-history", func(t *trial) []metric { return t.growth(true) }},
+		row{"upkeep", (*trial).upkeep},
+		row{"neighbour", (*trial).besideFlood},
+		row{"deletion", (*trial).besideDeletion})
 	for i, finding := range costly.Saved() {
-		rows = append(rows, row{fmt.Sprint(costlyPrefix, i+1), false, func(t *trial) []metric { return t.besideLoad(finding.Load) }})
+		rows = append(rows, row{fmt.Sprint(costlyPrefix, i+1), func(t *trial) []metric { return t.besideLoad(finding.Load) }})
 	}
 	return append(rows, footprintRows()...)
 }
@@ -84,10 +85,11 @@ func compare(r row, servers []string) {
 	}
 	var names []string
 	values := map[[2]string][]float64{}
-	for round := range *rounds {
+	for round := range cmp.Or(*rounds, 9) {
 		for turn := range servers {
 			server := servers[(round+turn)%len(servers)]
-			metrics := runTrial(r, server)
+			metrics := r.measure(startTrial(server, false, r.name == "memory" || (*scale > 1 && r.name != "upkeep")))
+			endTrials()
 			if *verbose {
 				fmt.Fprintln(os.Stderr, r.name, server, metrics)
 			}
@@ -133,26 +135,47 @@ func main() {
 	servers, columns := []string{"kvorum", rival}, []string{"kvorum", rival, "kvorum/" + rival}
 	if slices.Contains(servers, *only) {
 		servers, columns = []string{*only}, []string{*only}
-	} else if *only != "" || *rounds < 1 || *duration <= 0 || *scale <= 0 {
+	} else if *only != "" || *rounds < 0 || *duration < 0 || *scale <= 0 {
 		usageError("-only must be kvorum or %s, and -rounds, -duration and -scale must be positive", rival)
 	}
 	pattern, err := regexp.Compile("^(" + strings.Join(flag.Args(), "|") + ")$")
 	if err != nil {
 		usageError("%v", err)
 	}
+	isSelected := func(set, name string) bool {
+		return flag.NArg() == 0 || pattern.MatchString(set) || pattern.MatchString(name)
+	}
 	var names []string
+	hasRates := false
+	for _, s := range allStages() {
+		for _, r := range s.rates {
+			for _, name := range r.rowNames() {
+				names, hasRates = append(names, name), hasRates || isSelected(s.set.name, name)
+			}
+		}
+	}
 	rows := slices.DeleteFunc(allRows(), func(r row) bool {
 		names = append(names, r.name)
-		return flag.NArg() > 0 && !pattern.MatchString(r.name)
+		return !isSelected("scenarios", r.name)
 	})
-	if len(rows) == 0 {
-		usageError("no row matches. The rows are: %s", strings.Join(names, " "))
+	if !hasRates && len(rows) == 0 {
+		usageError("no row matches. The sets are headline, wide and scenarios, and the rows are: %s", strings.Join(names, " "))
 	}
-	fmt.Printf("%-52s", "")
-	for _, column := range columns {
-		fmt.Printf(" %11s", column)
+	if hasRates {
+		printRatesHead(servers)
+		for _, s := range allStages() {
+			s.run(servers, func(name string) bool { return isSelected(s.set.name, name) })
+		}
+		headline.summarize()
+		wide.summarize()
 	}
-	fmt.Println()
+	if len(rows) > 0 {
+		fmt.Printf("\n%-52s", "")
+		for _, column := range columns {
+			fmt.Printf(" %11s", column)
+		}
+		fmt.Println()
+	}
 	for _, r := range rows {
 		compare(r, servers)
 	}

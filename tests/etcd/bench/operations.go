@@ -98,7 +98,7 @@ func (t *trial) beside(disturb func()) []metric {
 
 // disturbance returns a context that ends when a neighbour's load should.
 func (t *trial) disturbance() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(t.ctx, max(*duration, time.Duration(*scale*float64(15*time.Second))))
+	return context.WithTimeout(t.ctx, max(scenarioDuration(), time.Duration(*scale*float64(15*time.Second))))
 }
 
 func (t *trial) besideFlood() []metric {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"crypto/rand"
-	"errors"
 	"fmt"
 	mathrand "math/rand/v2"
 	"sync"
@@ -36,8 +35,6 @@ func (t *trial) put(int) error {
 	return err
 }
 
-func (t *trial) puts(callers int) []metric { return t.load(callers, t.put, nil).metrics() }
-
 // putAll writes the keys from start to before end in one transaction.
 func (t *trial) putAll(start, end, size int) {
 	var ops []clientv3.Op
@@ -61,17 +58,6 @@ func (t *trial) fill(count, size int) {
 	}
 	writers.Wait()
 	t.AwaitHealthy()
-}
-
-func (t *trial) gets(callers int) []metric {
-	t.fill(keyCount, 256)
-	return t.load(callers, func(int) error {
-		response, err := t.client.Get(t.ctx, keyOf(mathrand.IntN(keyCount)))
-		if err == nil && len(response.Kvs) != 1 {
-			return errors.New("a key is missing")
-		}
-		return err
-	}, nil).metrics()
 }
 
 func (t *trial) clientOf(members ...*cluster.Member) *clientv3.Client {
@@ -174,10 +160,10 @@ func (t *trial) idleWatches() []metric {
 func (t *trial) failover() []metric {
 	leader := t.Leader()
 	t.client = t.clientOf(t.Others(leader)...)
-	repeat(16, *duration/6, func(caller int) { cluster.Must(t, t.put(caller)) })
+	repeat(16, scenarioDuration()/6, func(caller int) { cluster.Must(t, t.put(caller)) })
 	var failures atomic.Int64
-	time.AfterFunc(*duration/3, leader.Kill)
-	latencies := repeat(16, *duration, func(caller int) {
+	time.AfterFunc(scenarioDuration()/3, leader.Kill)
+	latencies := repeat(16, scenarioDuration(), func(caller int) {
 		if t.put(caller) != nil {
 			failures.Add(1)
 		}

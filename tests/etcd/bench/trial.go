@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -14,59 +15,92 @@ import (
 	"kvorum.invalid/kvorum.git/tests/etcd/cluster"
 )
 
-// trial is one round on one server. It implements cluster.TB.
+// trial is a cluster of one server, and its clients. It implements cluster.TB.
 type trial struct {
 	*cluster.Cluster
-	ctx      context.Context
-	client   *clientv3.Client
-	cleanups []func()
-	ending   sync.Once
+	ctx    context.Context
+	client *clientv3.Client
+	web    *http.Transport
+	token  string // for the calls of a caller
 }
 
-func (t *trial) Helper()          {}
-func (t *trial) Failed() bool     { return false }
-func (t *trial) Cleanup(f func()) { t.cleanups = append(t.cleanups, f) }
+// cleanups are those of all running trials.
+var cleanups struct {
+	sync.Mutex
+	all []func()
+}
+
+func (t *trial) Helper()      {}
+func (t *trial) Failed() bool { return false }
+
+func (t *trial) Cleanup(f func()) {
+	cleanups.Lock()
+	defer cleanups.Unlock()
+	cleanups.all = append(cleanups.all, f)
+}
 
 func (t *trial) Logf(format string, args ...any) { fmt.Fprintf(os.Stderr, format+"\n", args...) }
 
+var failing sync.Once
+
 func (t *trial) Fatalf(format string, args ...any) {
-	t.ending.Do(func() {
+	failing.Do(func() {
 		t.Logf(format, args...)
-		t.cleanUp()
+		endTrials()
 		os.Exit(1)
 	})
 }
 
-func (t *trial) cleanUp() {
-	for _, f := range slices.Backward(t.cleanups) {
+func endTrials() {
+	cleanups.Lock()
+	defer cleanups.Unlock()
+	for _, f := range slices.Backward(cleanups.all) {
 		f()
 	}
+	cleanups.all = nil
 }
 
-func runTrial(r row, server string) []metric {
+// startTrial starts a cluster, which runs until endTrials.
+func startTrial(server string, tls, raisesQuota bool) *trial {
 	isEtcd := server == "etcd"
 	if cluster.Programs = *bin; server == "other" {
 		cluster.Programs = *other
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Minute+2**duration)
-	t := &trial{ctx: ctx}
-	defer t.ending.Do(t.cleanUp)
-	defer cancel()
-	options := cluster.Options{Etcd: isEtcd, TLS: r.tls, Flags: strings.Fields(*flags)}
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Hour)
+	t := &trial{ctx: ctx, web: &http.Transport{MaxIdleConnsPerHost: 16, DisableCompression: true}}
+	options := cluster.Options{Etcd: isEtcd, TLS: tls, Flags: strings.Fields(*flags)}
 	if isEtcd {
 		options.Flags = nil
 	}
-	if r.name == "memory" || (*scale > 1 && r.name != "upkeep") {
+	if raisesQuota {
 		if options.TenantFlags = []string{"--max-bytes=4GiB"}; isEtcd {
 			options.Flags = []string{"--quota-backend-bytes=8000000000"}
 		}
 	}
-	t.Cluster = cluster.StartRelease(t, options)
+	if isEtcd {
+		t.Cluster = cluster.Start(t, options)
+	} else {
+		t.Cluster = cluster.StartRelease(t, options)
+	}
 	t.client = t.Client(clientv3.Config{})
+	t.Cleanup(cancel)
 	if *verbose {
 		t.Logf("%s", t.Dir)
 	}
-	return r.measure(t)
+	return t
+}
+
+// inParallel calls `call` with each number below `count`, from 64 goroutines.
+func (t *trial) inParallel(count int, call func(i int)) {
+	var running sync.WaitGroup
+	for first := range 64 {
+		running.Go(func() {
+			for i := first; i < count; i += 64 {
+				call(i)
+			}
+		})
+	}
+	running.Wait()
 }
 
 func (t *trial) serverCPU() (sum time.Duration) {
@@ -141,9 +175,9 @@ func (t *trial) load(callers int, call func(caller int) error, finish func()) sa
 		}
 		return latencies
 	}
-	run(*duration / 6)
+	run(scenarioDuration() / 6)
 	start, server, client := time.Now(), t.serverCPU(), clientCPU()
-	latencies := run(*duration)
+	latencies := run(scenarioDuration())
 	return sample{latencies, time.Since(start), t.serverCPU() - server, clientCPU() - client}
 }
 
