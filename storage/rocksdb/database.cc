@@ -99,6 +99,24 @@ absl::StatusOr<std::unique_ptr<Database>> Database::OpenReadOnly(
   return OpenAs(/*read_only=*/true, directory, options, families);
 }
 
+absl::Status Database::WhileClosed(rocksdb::Env* env, const std::string& directory, bool read_only,
+                                   const std::function<absl::Status()>& check) {
+  if (env->FileExists(directory).IsNotFound()) {
+    return absl::OkStatus();  // opening it gives the better message
+  }
+  if (read_only) {
+    KVORUM_RETURN_IF_ERROR(CheckNobodyWrites(directory));
+    return check();
+  }
+  rocksdb::FileLock* lock = nullptr;
+  if (const rocksdb::Status status = env->LockFile(directory + "/LOCK", &lock); !status.ok()) {
+    return OpenError(status, directory);
+  }
+  absl::Status status = check();
+  status.Update(FromRocksDb(env->UnlockFile(lock), fmt::format("unlock {}", directory)));
+  return status;
+}
+
 absl::StatusOr<std::unique_ptr<Database>> Database::OpenAs(bool read_only,
                                                            const std::string& directory,
                                                            const rocksdb::DBOptions& options,

@@ -2,6 +2,7 @@
 
 #include <rocksdb/db.h>
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -29,6 +30,10 @@ class Database {
   static absl::StatusOr<std::unique_ptr<Database>> OpenReadOnly(
       const std::string& directory, const rocksdb::DBOptions& options,
       const std::vector<Family>& families);
+  // Runs `check` on the files of a database that is not open, and fails like Open() if it is. Holds
+  // the database's lock meanwhile, unless `read_only`. Skips `check` if there is no directory.
+  static absl::Status WhileClosed(rocksdb::Env* env, const std::string& directory, bool read_only,
+                                  const std::function<absl::Status()>& check);
   ~Database();
   Database(const Database&) = delete;
   Database& operator=(const Database&) = delete;

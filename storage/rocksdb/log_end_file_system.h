@@ -17,6 +17,7 @@ namespace kvorum {
 
 // Ends a write-ahead log or manifest at a fragment whose damaged type claims a recycled file.
 // RocksDB 7 treats such a fragment as the end of the file, but RocksDB 11 reads it again forever.
+// It also hides the torn end of the newest log from a read-only database, which cannot repair it.
 // CheckWals must not read through this class, because it needs the rest of the file. Any thread.
 class LogEndFileSystem : public rocksdb::FileSystemWrapper {
  public:

@@ -20,6 +20,7 @@
 #include "storage/rocksdb/log_end_file_system.h"
 #include "storage/rocksdb/status_convert.h"
 #include "storage/rocksdb/wal_check.h"
+#include "storage/rocksdb/zeroed_wal_file_system.h"
 #include "storage/snapshot_rules.h"
 #include "storage/types/big_endian.h"
 
@@ -83,8 +84,12 @@ RocksDbStorage::RocksDbStorage(RocksDbStorageOptions options)
       batch_(/*reserved_bytes=*/0, /*max_bytes=*/0, kProtectionBytesPerKey,
              /*default_cf_ts_sz=*/0) {
   log_ends_ = std::make_shared<LogEndFileSystem>(PlainFileSystem(options_));
+  const auto zeroed_wals = std::make_shared<ZeroedWalFileSystem>(log_ends_, [this](int64_t bytes) {
+    const absl::StatusOr<DiskSpace> space = room_.Measure();
+    return space.ok() && space->free_bytes - bytes >= space->needed_bytes;
+  });
   env_ = rocksdb::NewCompositeEnv(std::make_shared<FailStopFileSystem>(
-      std::make_shared<LinkFallbackFileSystem>(log_ends_),
+      std::make_shared<LinkFallbackFileSystem>(zeroed_wals),
       [this](const absl::Status& status) { ReportFatal(status); },
       [this] {
         if (!options_.read_only && !room_.Check().ok()) {
@@ -111,6 +116,17 @@ RocksDbStorage::~RocksDbStorage() {
   }
 }
 
+absl::Status RocksDbStorage::CheckAndRepairLogs(rocksdb::Env* plain) {
+  KVORUM_ASSIGN_OR_RETURN(CheckedWals wals, CheckWals(plain, LogDirectory(options_.data_dir)));
+  KVORUM_RETURN_IF_ERROR(CheckRocksDbManifest(plain, LogDirectory(options_.data_dir)));
+  KVORUM_RETURN_IF_ERROR(CheckRocksDbManifest(plain, SnapshotDirectory(options_.data_dir)));
+  if (!options_.read_only) {
+    KVORUM_RETURN_IF_ERROR(RepairNewestWal(plain, wals));
+  }
+  log_ends_->SetCheckedWals(std::move(wals));
+  return absl::OkStatus();
+}
+
 absl::Status RocksDbStorage::OpenDatabases(bool create) {
   DatabaseParts parts;
   parts.env = env_.get();
@@ -120,11 +136,10 @@ absl::Status RocksDbStorage::OpenDatabases(bool create) {
   parts.memtable_bytes = room_.memtable_bytes();
   parts.snapshot_bytes_per_second = options_.snapshot_bytes_per_second;
   const auto plain = rocksdb::NewCompositeEnv(PlainFileSystem(options_));
-  KVORUM_ASSIGN_OR_RETURN(CheckedWals wals,
-                          CheckWals(plain.get(), LogDirectory(options_.data_dir)));
-  log_ends_->SetCheckedWals(std::move(wals));
-  KVORUM_RETURN_IF_ERROR(CheckRocksDbManifest(plain.get(), LogDirectory(options_.data_dir)));
-  KVORUM_RETURN_IF_ERROR(CheckRocksDbManifest(plain.get(), SnapshotDirectory(options_.data_dir)));
+  // A log that is being written can look damaged, and a repair would cut off new records.
+  KVORUM_RETURN_IF_ERROR(Database::WhileClosed(plain.get(), LogDirectory(options_.data_dir),
+                                               options_.read_only,
+                                               [&] { return CheckAndRepairLogs(plain.get()); }));
   const std::vector<Database::Family> log_families = {{kMetaFamily, MetaFamilyOptions()},
                                                       {kLogFamily, LogFamilyOptions(parts)}};
   const auto open = options_.read_only ? &Database::OpenReadOnly : &Database::Open;

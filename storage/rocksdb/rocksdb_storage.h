@@ -60,6 +60,7 @@ class RocksDbStorage : public Storage {
  private:
   explicit RocksDbStorage(RocksDbStorageOptions options);
 
+  absl::Status CheckAndRepairLogs(rocksdb::Env* plain);
   absl::Status OpenDatabases(bool create);
   absl::Status StartWriting(RecoveredState& state);
   absl::Status WriteGroup(std::vector<CommitRequest>& group);

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -23,14 +24,25 @@ namespace kvorum {
 // OK for a log that is readable to its end, or to its last write. DataLoss / CORRUPT_LOG otherwise.
 absl::Status CheckWal(std::string_view bytes);
 
+// Returns the end of the last complete record, if only zeros or the remains of one interrupted
+// write follow it. Any subset of that write's sectors can still be zero, and the file can end
+// within it. Returns nullopt if no crash explains the bytes (storage rule R8).
+std::optional<size_t> FindTornEnd(std::string_view bytes);
+
 struct CheckedWal {
   size_t size = 0;
-  size_t end = 0;  // the result of FindRecycledFragment
+  size_t end = 0;              // RocksDB must not read further
+  bool is_repairable = false;  // the log is the newest, and `end` is the result of FindTornEnd
 };
 using CheckedWals = std::map<std::string, CheckedWal>;  // by path
 
 // Checks all write-ahead logs in `directory` and names the one that fails. Blocking.
 absl::StatusOr<CheckedWals> CheckWals(rocksdb::Env* env, const std::string& directory);
+
+// Truncates the newest log to its last complete record and syncs it. This must precede the creation
+// of the next log, because an older log must not be torn. The caller must have held the database's
+// lock since CheckWals. Blocking.
+absl::Status RepairNewestWal(rocksdb::Env* env, CheckedWals& wals);
 
 // Checks the current manifest, which has the same format. If RocksDB took damage for its end, it
 // would open an earlier state and delete the newer table files.

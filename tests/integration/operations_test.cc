@@ -205,8 +205,9 @@ std::string WriteAheadLog(const std::string& data_dir) {
 
 void FlipAByteInTheMiddle(const std::string& path) {
   std::string bytes = ReadFile(path);
-  ASSERT_GT(bytes.size(), 1000U) << path;
-  bytes[bytes.size() / 2] = static_cast<char>(bytes[bytes.size() / 2] ^ 0x40);
+  const size_t middle = (bytes.find_last_not_of('\0') + 1) / 2;  // zeros follow the records
+  ASSERT_GT(middle, 500U) << path;
+  bytes[middle] = static_cast<char>(bytes[middle] ^ 0x40);
   std::ofstream(path, std::ios::binary | std::ios::trunc) << bytes;
 }
 

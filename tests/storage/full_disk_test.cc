@@ -204,6 +204,14 @@ TEST_F(FullDiskTest, TheNextWriteAheadLogGetsTheBallast) {
   }
 }
 
+TEST_F(FullDiskTest, ZerosDoNotTakeTheLastFreeSpace) {
+  options_.memtable_bytes = 64 << 10;
+  Storage& storage = Open();
+  disk_->Fill(160'000);  // enough for two memtables, but too little to preallocate the log
+  EXPECT_EQ(Write(storage, Entering(Epoch(1), {log_.Append(Epoch(1))})), absl::OkStatus());
+  EXPECT_GT(disk_->free_bytes(), 2 * (64 << 10));
+}
+
 // Data removed by retention frees its disk space even if nothing more is written.
 TEST(StorageSizeTest, WhatIsRemovedIsGone) {
   constexpr int64_t kMemtable = 1 << 20;

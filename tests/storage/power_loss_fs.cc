@@ -1,5 +1,6 @@
 #include "tests/storage/power_loss_fs.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <set>
 #include <utility>
@@ -28,6 +29,22 @@ std::string ParentOf(const std::string& path) {
   return std::filesystem::path(normal).parent_path().string();
 }
 
+// Returns the file with the old or the new size, in which each sector is old or new.
+std::string MixSectors(std::string synced, std::string written, Random& random) {
+  constexpr size_t kSectorBytes = 512;
+  const size_t size = random.OneIn(1, 2) ? synced.size() : written.size();
+  const uint64_t lost_of_eight = random.Below(9);
+  written.append(synced, std::min(written.size(), synced.size()));  // truncation wipes no sector
+  written.resize(size);
+  synced.resize(size);
+  for (size_t at = 0; at < size; at += kSectorBytes) {
+    if (random.Below(8) < lost_of_eight) {
+      written.replace(at, kSectorBytes, synced, at, kSectorBytes);
+    }
+  }
+  return written;
+}
+
 }  // namespace
 
 // A file of RocksDB's whose bytes the model follows.
@@ -50,6 +67,15 @@ class TrackedFile : public rocksdb::FSWritableFileOwnerWrapper {
   IOStatus Append(const Slice& data, const IOOptions& options, const rocksdb::DataVerificationInfo&,
                   IODebugContext* debug) override {
     return Append(data, options, debug);
+  }
+  using FSWritableFileOwnerWrapper::PositionedAppend;
+  IOStatus PositionedAppend(const Slice& data, uint64_t offset, const IOOptions& options,
+                            IODebugContext* debug) override {
+    if (IOStatus fault = fs_.AppendFault(path_); !fault.ok()) {
+      return fault;
+    }
+    fs_.Overwrite(inode_, offset, data);
+    return FSWritableFileOwnerWrapper::PositionedAppend(data, offset, options, debug);
   }
   IOStatus Truncate(uint64_t size, const IOOptions& options, IODebugContext* debug) override {
     fs_.Truncate(inode_, size);
@@ -96,10 +122,7 @@ PowerLossFs::PowerLossFs(const std::string& directory)
     : FileSystemWrapper(rocksdb::FileSystem::Default()), directory_(Normal(directory)) {
   for (const auto& entry : std::filesystem::recursive_directory_iterator(directory_)) {
     if (entry.is_regular_file()) {
-      auto inode = std::make_shared<Inode>();
-      inode->data = ReadFile(entry.path());
-      inode->synced_bytes = inode->data.size();
-      durable_[Normal(entry.path().string())] = inode;
+      durable_[Normal(entry.path().string())] = NewInode(entry.path(), ReadFile(entry.path()));
     }
   }
   current_ = durable_;
@@ -149,6 +172,16 @@ bool PowerLossFs::HasPower() {
   return !power_is_off_;
 }
 
+PowerLossFs::InodePtr PowerLossFs::NewInode(const std::string& path, std::string data) {
+  auto inode = std::make_shared<Inode>();
+  inode->data = std::move(data);
+  inode->synced_bytes = inode->data.size();
+  if (path.ends_with(".log")) {
+    inode->synced_data = inode->data;
+  }
+  return inode;
+}
+
 void PowerLossFs::Apply(const NameChange& change, Names& names) {
   if (!change.removed.empty()) {
     names.erase(change.removed);
@@ -173,6 +206,14 @@ void PowerLossFs::Append(const InodePtr& inode, const Slice& data) {
   }
 }
 
+void PowerLossFs::Overwrite(const InodePtr& inode, size_t offset, const Slice& data) {
+  const std::lock_guard lock(mutex_);
+  KVORUM_CHECK(inode->synced_data.has_value(), "only write-ahead logs are overwritten");
+  if (HasPower()) {
+    inode->data.replace(offset, data.size(), data.data(), data.size());
+  }
+}
+
 void PowerLossFs::Truncate(const InodePtr& inode, size_t size) {
   const std::lock_guard lock(mutex_);
   if (HasPower() && size < inode->data.size()) {
@@ -190,6 +231,9 @@ void PowerLossFs::Sync(const InodePtr& inode, size_t bytes) {
   const std::lock_guard lock(mutex_);
   if (HasPower() && !lying_) {
     inode->synced_bytes = std::max(inode->synced_bytes, std::min(bytes, inode->data.size()));
+    if (inode->synced_data.has_value()) {
+      inode->synced_data = inode->data;
+    }
   }
 }
 
@@ -213,7 +257,7 @@ IOStatus PowerLossFs::NewWritableFile(const std::string& path, const FileOptions
   IOStatus status = FileSystemWrapper::NewWritableFile(path, options, result, debug);
   if (status.ok()) {
     const std::lock_guard lock(mutex_);
-    const auto inode = std::make_shared<Inode>();
+    const InodePtr inode = NewInode(path);
     Record({.removed = {}, .added = Normal(path), .inode = inode});
     *result = std::make_unique<TrackedFile>(*this, path, inode, std::move(*result));
   }
@@ -228,10 +272,10 @@ IOStatus PowerLossFs::ReopenWritableFile(const std::string& path, const FileOpti
     const std::lock_guard lock(mutex_);
     auto known = current_.find(Normal(path));
     if (known == current_.end()) {
-      Record({.removed = {}, .added = Normal(path), .inode = std::make_shared<Inode>()});
+      Record({.removed = {}, .added = Normal(path), .inode = NewInode(path)});
       known = current_.find(Normal(path));
     }
-    const InodePtr inode = known == current_.end() ? std::make_shared<Inode>() : known->second;
+    const InodePtr inode = known == current_.end() ? NewInode(path) : known->second;
     *result = std::make_unique<TrackedFile>(*this, path, inode, std::move(*result));
   }
   return status;
@@ -303,6 +347,12 @@ void PowerLossFs::WriteSurvivors(const std::string& target, Random& random) cons
     }
   }
   for (const auto& [path, inode] : names) {
+    const std::filesystem::path file =
+        std::filesystem::path(target) / std::filesystem::path(path).lexically_relative(directory_);
+    if (inode->synced_data.has_value()) {
+      WriteFile(file, MixSectors(*inode->synced_data, inode->data, random));
+      continue;
+    }
     const size_t unsynced = inode->data.size() - inode->synced_bytes;
     size_t surviving = 0;  // nothing, everything, or a part that may end inside a record
     switch (random.Below(3)) {
@@ -314,9 +364,7 @@ void PowerLossFs::WriteSurvivors(const std::string& target, Random& random) cons
       default:
         surviving = random.Below(unsynced + 1);
     }
-    WriteFile(
-        std::filesystem::path(target) / std::filesystem::path(path).lexically_relative(directory_),
-        inode->data.substr(0, inode->synced_bytes + surviving));
+    WriteFile(file, inode->data.substr(0, inode->synced_bytes + surviving));
   }
 }
 

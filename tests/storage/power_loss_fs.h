@@ -31,7 +31,8 @@ class PowerLossFs : public rocksdb::FileSystemWrapper {
   bool power_is_off() const;
 
   // Writes what the disk holds after the power loss into the empty directory `target`: of unsynced
-  // bytes and unsynced names a prefix, drawn from `random`, may survive.
+  // bytes and unsynced names a prefix, drawn from `random`, may survive. A write-ahead log keeps
+  // any subset of its unsynced sectors instead.
   void WriteSurvivors(const std::string& target, Random& random) const;
 
   // From now on syncs are reported done and are not: the disk lies.
@@ -69,6 +70,7 @@ class PowerLossFs : public rocksdb::FileSystemWrapper {
   struct Inode {
     std::string data;
     size_t synced_bytes = 0;
+    std::optional<std::string> synced_data;  // only of a write-ahead log, which is overwritten
   };
   using InodePtr = std::shared_ptr<Inode>;
   using Names = std::map<std::string, InodePtr>;
@@ -80,12 +82,14 @@ class PowerLossFs : public rocksdb::FileSystemWrapper {
     InodePtr inode;       // of `added`
   };
 
+  static InodePtr NewInode(const std::string& path, std::string data = {});
   static void Apply(const NameChange& change, Names& names);
 
   // Counts one change of the disk. False if the power is off.
   bool HasPower();
   void Record(const NameChange& change);
   void Append(const InodePtr& inode, const rocksdb::Slice& data);
+  void Overwrite(const InodePtr& inode, size_t offset, const rocksdb::Slice& data);
   using FileSystemWrapper::Truncate;
   void Truncate(const InodePtr& inode, size_t size);
   void Sync(const InodePtr& inode, size_t bytes);

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <fstream>
-#include <iterator>
+#include <sstream>
 #include <utility>
 
 #include "server/base/check.h"
@@ -189,7 +189,9 @@ std::vector<std::filesystem::path> FilesEndingIn(const std::string& directory,
 std::string ReadFile(const std::filesystem::path& path) {
   std::ifstream in(path, std::ios::binary);
   KVORUM_CHECK(in.good(), "open {}", path.string());
-  return {std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
+  std::ostringstream bytes;
+  bytes << in.rdbuf();
+  return std::move(bytes).str();
 }
 
 void WriteFile(const std::filesystem::path& path, const std::string& bytes) {
