@@ -6,6 +6,7 @@
 
 #include "server/base/check.h"
 #include "server/metadata/tenants/range_reader.h"
+#include "server/metadata/tenants/reverse_range_reader.h"
 #include "server/metadata/tenants/work.h"
 
 namespace kvorum::etcd {
@@ -27,9 +28,18 @@ RangeScan::RangeScan(const RangeRequest& options, tenants::KeyRange range, tenan
     : options_(options),
       range_(range),
       place_(place),
-      sorts_(options.sort_target() != RangeRequest::KEY ||
-             options.sort_order() == RangeRequest::DESCEND),
+      order_(OrderOf(options)),
       detail_(DetailOf(options)) {}
+
+RangeScan::Order RangeScan::OrderOf(const RangeRequest& options) {
+  if (options.sort_target() != RangeRequest::KEY) {
+    return Order::kHeap;
+  }
+  if (options.sort_order() != RangeRequest::DESCEND) {
+    return Order::kForwards;
+  }
+  return options.limit() > 0 ? Order::kBackwards : Order::kReversed;
+}
 
 bool RangeScan::Step(const tenants::Keyspace& keyspace, int64_t& budget) {
   KVORUM_CHECK(tenants::CanReadAt(keyspace, place_),
@@ -38,45 +48,66 @@ bool RangeScan::Step(const tenants::Keyspace& keyspace, int64_t& budget) {
   if (phase_ == Phase::kCollecting && options_.count_only()) {
     BeginCounting(keyspace);
   }
-  if (phase_ == Phase::kCollecting || phase_ == Phase::kCounting) {
-    Walk(keyspace, budget);
+  if (phase_ == Phase::kCollecting) {
+    order_ == Order::kBackwards ? Walk<tenants::ReverseRangeReader>(keyspace, budget)
+                                : Walk<tenants::RangeReader>(keyspace, budget);
+  }
+  if (phase_ == Phase::kCounting) {
+    Walk<tenants::RangeReader>(keyspace, budget);
   }
   if (phase_ == Phase::kCorrecting) {
     Correct(keyspace, budget);
   }
   if (phase_ == Phase::kSorting) {
-    for (; unsorted_ > 1 && budget > 0; --unsorted_) {
-      budget -= WorkOfSorting(keys_.front());
-      std::pop_heap(keys_.begin(), keys_.begin() + static_cast<ptrdiff_t>(unsorted_),
-                    [this](const auto& a, const auto& b) { return Precedes(a, b); });
-    }
-    phase_ = unsorted_ > 1 ? Phase::kSorting : Phase::kDone;
+    Sort(budget);
   }
   return phase_ == Phase::kDone;
 }
 
+// Returns at the end of the budget or of the phase.
+template <typename Reader>
 void RangeScan::Walk(const tenants::Keyspace& keyspace, int64_t& budget) {
-  tenants::RangeReader reader(keyspace, range_, place_, last_key_);
-  bool is_at_end = false;
-  while (reader.steps() < budget && phase_ != Phase::kCorrecting) {
+  Reader reader(keyspace, range_, place_, last_key_);
+  bool is_full = false;
+  while (reader.steps() < budget && !is_full) {
     if (!reader.Next()) {
-      is_at_end = true;
+      phase_ = Phase::kSorting;
       break;
     }
     if (const tenants::KeyVersion* version = reader.version()) {
       ++count_;
-      budget -= phase_ == Phase::kCollecting && sorts_ ? WorkOfSorting(*version) : 0;
-      if (phase_ == Phase::kCollecting && !Collect(*version)) {
-        BeginCounting(keyspace);
+      if (phase_ == Phase::kCollecting) {
+        budget -= order_ == Order::kHeap ? WorkOfSorting(*version) : 0;
+        is_full = !Collect(*version);
       }
     }
   }
-  if (is_at_end) {
-    phase_ = Phase::kSorting;
-  } else if (reader.steps() > 0) {
+  if (phase_ != Phase::kSorting && reader.steps() > 0) {
     last_key_ = reader.key();
   }
   budget -= reader.steps();
+  if (is_full) {
+    BeginCounting(keyspace);
+  }
+}
+
+void RangeScan::Sort(int64_t& budget) {
+  while (unsorted_ > 1 && budget > 0) {
+    if (order_ == Order::kHeap) {
+      budget -= WorkOfSorting(keys_.front());
+      std::pop_heap(keys_.begin(), keys_.begin() + static_cast<ptrdiff_t>(unsorted_--),
+                    [this](const auto& a, const auto& b) { return Precedes(a, b); });
+      continue;
+    }
+    constexpr size_t kSwapsPerUnit = 64;
+    const auto done = static_cast<ptrdiff_t>((keys_.size() - unsorted_) / 2);
+    const size_t swaps = std::min(kSwapsPerUnit, unsorted_ / 2);
+    std::swap_ranges(keys_.begin() + done, keys_.begin() + done + static_cast<ptrdiff_t>(swaps),
+                     keys_.rbegin() + done);
+    unsorted_ -= 2 * swaps;
+    --budget;
+  }
+  phase_ = unsorted_ > 1 ? Phase::kSorting : Phase::kDone;
 }
 
 bool RangeScan::Collect(const tenants::KeyVersion& version) {
@@ -84,12 +115,13 @@ bool RangeScan::Collect(const tenants::KeyVersion& version) {
     return true;
   }
   has_more_ = options_.limit() > 0 && std::cmp_equal(keys_.size(), options_.limit());
-  if (has_more_ && !sorts_) {
+  if (has_more_ && order_ != Order::kHeap) {
     return false;
   }
   keys_.push_back(version);
   bytes_ += wire::SizeOfKey(version, detail_);
-  if (!sorts_) {
+  if (order_ != Order::kHeap) {
+    unsorted_ = order_ == Order::kReversed ? keys_.size() : 0;
     return true;
   }
   const auto precedes = [this](const auto& a, const auto& b) { return Precedes(a, b); };
@@ -104,9 +136,15 @@ bool RangeScan::Collect(const tenants::KeyVersion& version) {
 }
 
 void RangeScan::BeginCounting(const tenants::Keyspace& keyspace) {
+  // A walk looks up the past of each changed key, which costs as much as reading several changes.
+  constexpr size_t kChangesPerKey = 4;
   const size_t present = keyspace.Count(range_);
-  if (present < keyspace.changes().size() - keyspace.changes().Rank(place_)) {
+  if (present * kChangesPerKey < keyspace.changes().size() - keyspace.changes().Rank(place_)) {
     phase_ = Phase::kCounting;
+    if (order_ == Order::kBackwards) {  // counting starts over, because it walks forwards
+      count_ = 0;
+      last_key_.clear();
+    }
     return;
   }
   phase_ = Phase::kCorrecting;
@@ -123,9 +161,14 @@ void RangeScan::Correct(const tenants::Keyspace& keyspace, int64_t& budget) {
       next_correction_ = at->key;
       return;
     }
-    budget -= tenants::WorkOfKey(at->value.key());
-    if (const tenants::Change& change = at->value; range_.Contains(change.key())) {
-      count_ += (change.before ? 1 : 0) - (change.after ? 1 : 0);
+    const tenants::Change& change = at->value;
+    if (change.before && change.after) {
+      --budget;
+      continue;
+    }
+    budget -= tenants::WorkOfKey(change.key());
+    if (range_.Contains(change.key())) {
+      count_ += change.before ? 1 : -1;
     }
   }
   phase_ = Phase::kSorting;
@@ -160,7 +203,6 @@ bool RangeScan::Precedes(const tenants::KeyVersion& a, const tenants::KeyVersion
       order = a.value() <=> b.value();
       break;
     default:
-      order = a.key() <=> b.key();
       break;
   }
   if (std::is_eq(order)) {

@@ -34,13 +34,24 @@ class RangeScan {
 
  private:
   enum class Phase { kCollecting, kCounting, kCorrecting, kSorting, kDone };
+  // How the keys get into the requested order.
+  enum class Order {
+    kForwards,
+    kBackwards,  // descending keys up to a limit
+    kReversed,   // all keys descending, which are faster to collect forwards
+    kHeap,
+  };
 
+  static Order OrderOf(const etcdserverpb::RangeRequest& options);
+
+  template <typename Reader>
   void Walk(const tenants::Keyspace& keyspace, int64_t& budget);
   // Returns false if no later key can be part of the result.
   bool Collect(const tenants::KeyVersion& version);
   // Chooses the cheaper way to count: walk the rest, or correct the present count.
   void BeginCounting(const tenants::Keyspace& keyspace);
   void Correct(const tenants::Keyspace& keyspace, int64_t& budget);
+  void Sort(int64_t& budget);
   bool Passes(const tenants::KeyVersion& version) const;
   // Returns the cost of moving `version` through the heap.
   int64_t WorkOfSorting(const tenants::KeyVersion& version) const;
@@ -49,13 +60,13 @@ class RangeScan {
   const etcdserverpb::RangeRequest& options_;
   const tenants::KeyRange range_;
   const tenants::Place place_;
-  const bool sorts_;
+  const Order order_;
   const wire::Detail detail_;
   Phase phase_ = Phase::kCollecting;
-  std::string last_key_;                   // that was visited
-  std::vector<tenants::KeyVersion> keys_;  // a heap up to `unsorted_`, if the scan sorts
-  size_t unsorted_ = 0;
-  size_t bytes_ = 0;  // of `keys_`, encoded
+  std::string last_key_;  // that was visited
+  std::vector<tenants::KeyVersion> keys_;
+  size_t unsorted_ = 0;  // the size of the heap in `keys_`, or of their middle that is not reversed
+  size_t bytes_ = 0;     // of `keys_`, encoded
   int64_t count_ = 0;
   bool has_more_ = false;
   tenants::Place next_correction_;

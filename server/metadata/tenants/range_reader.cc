@@ -10,6 +10,21 @@ namespace {
 
 constexpr Place kLastPlace{kMaxRevision, 0};
 
+// Moves `at` past the landmarks of `key` before `place`. Most keys have one, so it steps over a
+// few before it searches. Returns the work of the search.
+int64_t PassLandmarks(const Keyspace::Landmarks& landmarks, std::string_view key, Place place,
+                      Keyspace::Landmarks::const_iterator& at) {
+  constexpr int kMaxPassed = 3;
+  for (int passed = 0; at != landmarks.end() && at->key.second < place && at->key.first == key;
+       ++at, ++passed) {
+    if (passed == kMaxPassed) {
+      at = landmarks.lower_bound(std::pair(key, place));
+      return WorkOfKey(key);
+    }
+  }
+  return 0;
+}
+
 }  // namespace
 
 RangeReader::RangeReader(const Keyspace& keyspace, const KeyRange& range, Place place,
@@ -46,13 +61,13 @@ bool RangeReader::Next() {
   }
   if (has_landmark && landmark_->key.first == key_) {
     // The first later landmark is at most 16 changes away from the version that the place can see.
-    if (const auto first = landmarks.lower_bound(std::pair(key_, place_));
-        first != landmarks.end() && first->key.first == key_) {
-      version_ = &first->value;
-      next_change_ = first->key.second;
+    steps_ += PassLandmarks(landmarks, key_, place_, landmark_);
+    if (landmark_ != landmarks.end() && landmark_->key.first == key_) {
+      version_ = &landmark_->value;
+      next_change_ = landmark_->key.second;
+      ++landmark_;
+      steps_ += PassLandmarks(landmarks, key_, kLastPlace, landmark_);
     }
-    landmark_ = landmarks.lower_bound(std::pair(key_, kLastPlace));
-    steps_ += 2 * WorkOfKey(key_);
   }
   for (; version_ != nullptr && version_->place() >= place_; ++steps_) {
     next_change_ = version_->place();

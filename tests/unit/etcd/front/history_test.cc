@@ -99,9 +99,11 @@ class HistoryTest : public TenantWorld, public ::testing::WithParamInterface<uin
         rows.emplace_back(key, version.value, version.created, version.modified);
       }
     }
-    if (request.sort_order() == etcdserverpb::RangeRequest::DESCEND) {
+    if (request.sort_target() == etcdserverpb::RangeRequest::VALUE) {
       std::ranges::stable_sort(rows, std::greater(),
                                [](const Row& row) { return std::get<1>(row); });
+    } else if (request.sort_order() == etcdserverpb::RangeRequest::DESCEND) {
+      std::ranges::reverse(rows);
     }
     return rows;
   }
@@ -112,9 +114,10 @@ class HistoryTest : public TenantWorld, public ::testing::WithParamInterface<uin
     request.set_key(AnyKey());
     request.set_range_end(AnyEnd());
     request.set_limit(random_.Between(0, 3));
-    if (random_.OneIn(1, 3)) {
+    if (random_.OneIn(2, 3)) {
       request.set_sort_order(etcdserverpb::RangeRequest::DESCEND);
-      request.set_sort_target(etcdserverpb::RangeRequest::VALUE);
+      request.set_sort_target(random_.OneIn(1, 2) ? etcdserverpb::RangeRequest::VALUE
+                                                  : etcdserverpb::RangeRequest::KEY);
     }
     const Revision revision = AnyRevision();
     etcd::RangeScan scan(request, {request.key(), request.range_end()}, Place::After(revision));
@@ -177,6 +180,32 @@ class HistoryTest : public TenantWorld, public ::testing::WithParamInterface<uin
     }
   }
 
+  struct Scanned {
+    std::vector<KeyVersion> keys;
+    int64_t count = 0;
+    int64_t work = 0;
+  };
+
+  // Reads all keys in small slices, and checks that none of them overruns its budget by much.
+  Scanned ScanAll(const etcdserverpb::RangeRequest& request, Revision revision) {
+    constexpr int64_t kSlice = 10;
+    etcd::RangeScan scan(request, {"k", "l"}, Place::After(revision));
+    Scanned result;
+    for (bool is_done = false; !is_done;) {
+      int64_t budget = kSlice;
+      is_done = scan.Step(keyspace(), budget);
+      EXPECT_GT(budget, -kSlice);
+      result.work += kSlice - budget;
+    }
+    std::string tail;
+    scan.AppendTail(tail);
+    etcdserverpb::RangeResponse response;
+    EXPECT_TRUE(response.ParseFromString(tail));
+    result.keys = scan.keys();
+    result.count = response.count();
+    return result;
+  }
+
   Random random_{GetParam()};
   std::map<Revision, State> states_ = {{Revision(1), {}}};
 };
@@ -184,6 +213,7 @@ class HistoryTest : public TenantWorld, public ::testing::WithParamInterface<uin
 TEST_P(HistoryTest, ReadsAndWatchesEqualTheModel) {
   for (int step = 0; step < 400 && !HasFailure(); ++step) {
     WriteAnything();
+    CheckAnyRange();
     CheckAnyRange();
     CheckAnyWatch();
     if (random_.OneIn(1, 60)) {
@@ -230,6 +260,36 @@ TEST_P(HistoryTest, APastReadOfAHotKeyTakesFewSteps) {
     EXPECT_EQ(reader.version()->value(), std::to_string(revision.value()));
     EXPECT_LT(reader.steps(), 20);
   }
+}
+
+TEST_P(HistoryTest, DescendingKeysNeedNoSorting) {
+  const int count = 2'000 + static_cast<int>(GetParam());
+  Fill(count);
+  etcdserverpb::RangeRequest request;
+  request.set_sort_order(etcdserverpb::RangeRequest::DESCEND);
+  for (const int limit : {0, 1, 500}) {
+    request.set_limit(limit);
+    const Scanned scanned = ScanAll(request, keyspace().revision());
+    EXPECT_EQ(scanned.count, count);
+    ASSERT_EQ(std::ssize(scanned.keys), limit == 0 ? count : limit);
+    for (int i = 0; i < std::ssize(scanned.keys); ++i) {
+      ASSERT_EQ(scanned.keys[i].key(), fmt::format("k{:06}", count - 1 - i));
+    }
+    EXPECT_LE(scanned.work, limit == 0 ? count + count / 100 : 2 * (limit + 1));
+  }
+}
+
+TEST_P(HistoryTest, APastPageTakesOneStepForEachDeletedKey) {
+  constexpr int kCount = 2'000;
+  Fill(kCount);
+  const Revision revision = keyspace().revision();
+  ASSERT_EQ(Delete("k", "l"), v1::TENANT_ERROR_NONE);
+  etcdserverpb::RangeRequest request;
+  request.set_limit(10);
+  const Scanned scanned = ScanAll(request, revision);
+  EXPECT_EQ(scanned.keys.size(), 10);
+  EXPECT_EQ(scanned.count, kCount);
+  EXPECT_LE(scanned.work, kCount);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, HistoryTest, ::testing::Values(1, 2, 3));
