@@ -1,10 +1,11 @@
 #include "server/security/tls_context.h"
 
 #include <openssl/err.h>
-#include <openssl/pem.h>
 #include <openssl/ssl.h>
 
 #include <memory>
+#include <set>
+#include <string_view>
 
 #include "client/common/tls/openssl_handles.h"
 
@@ -31,6 +32,20 @@ std::string Advance(SSL* end) {
   return is_refusal ? X509_verify_cert_error_string(SSL_get_verify_result(end)) : reason;
 }
 
+// Adds the issuers of a lone certificate. Otherwise OpenSSL does so in every handshake, and
+// verifies their signatures. That remains if two CAs share a name, because its choice between them
+// depends on the time.
+void CompleteChain(SSL_CTX* context, const tls::Identity& identity) {
+  std::set<std::string_view> names;
+  for (const tls::Certificate& authority : identity.authorities) {
+    names.insert(authority.subject);
+  }
+  if (identity.chain.size() == 1 && names.size() == identity.authorities.size()) {
+    SSL_CTX_build_cert_chain(context, SSL_BUILD_CHAIN_FLAG_IGNORE_ERROR);
+    ERR_clear_error();
+  }
+}
+
 }  // namespace
 
 std::string TakeTlsError() {
@@ -55,20 +70,25 @@ std::string UseIdentity(SSL_CTX* context, const tls::Identity& identity) {
   for (const tls::Certificate& authority : identity.authorities) {
     is_ok = is_ok && X509_STORE_add_cert(store, authority.parsed.get()) == 1;
   }
-  return is_ok ? "" : TakeTlsError();
+  if (!is_ok) {
+    return TakeTlsError();
+  }
+  CompleteChain(context, identity);
+  return "";
 }
 
 std::vector<tls::Certificate> PeerChainOf(const SSL* connection) {
-  const tls::BioHandle pem(BIO_new(BIO_s_mem()));
+  std::vector<tls::Certificate> certificates;
   X509* leaf = SSL_get0_peer_certificate(connection);
   if (leaf != nullptr && SSL_is_server(connection) == 1) {
-    PEM_write_bio_X509(pem.get(), leaf);  // on a server, the chain excludes the leaf
+    certificates.push_back(tls::CertificateOf(leaf));  // on a server, the chain excludes the leaf
   }
   const STACK_OF(X509)* chain = SSL_get_peer_cert_chain(connection);
   for (int i = 0; i < sk_X509_num(chain); ++i) {  // the count is -1 for null
-    PEM_write_bio_X509(pem.get(), sk_X509_value(chain, i));
+    certificates.push_back(tls::CertificateOf(sk_X509_value(chain, i)));
   }
-  return tls::ParseCertificates(tls::TextOf(pem)).value.value_or(std::vector<tls::Certificate>());
+  ERR_clear_error();
+  return certificates;
 }
 
 std::string FindHandshakeFault(const tls::Identity& identity) {

@@ -1,3 +1,4 @@
+#include "server/security/tls_context.h"
 #include "tests/support/process.h"
 #include "tests/support/read_file.h"
 #include "tests/support/test_authority.h"
@@ -45,6 +46,27 @@ TEST_F(TlsGatewayTest, ServesBothProtocolsWithAndWithoutAClientCertificate) {
   EXPECT_EQ(ProtocolOf(anonymous), "http/1.1");
   anonymous.Send(Post("/v3/kv/range", R"({"limit":10000})", kClose));
   EXPECT_TRUE(anonymous.ReceiveAll().ends_with("\"count\":\"10000\"}\r\n0\r\n\r\n"));
+}
+
+TEST_F(TlsGatewayTest, TheChainIsBuiltOnceUnlessTwoAuthoritiesShareAName) {
+  const auto count_prepared_issuers = [&] {
+    const std::unique_ptr<SSL_CTX, tls::Freer<&SSL_CTX_free>> context(SSL_CTX_new(TLS_method()));
+    EXPECT_EQ(UseIdentity(context.get(), *folder_->identity()), "");
+    STACK_OF(X509)* chain = nullptr;
+    SSL_CTX_get0_chain_certs(context.get(), &chain);
+    return chain == nullptr ? 0 : sk_X509_num(chain);
+  };
+  EXPECT_EQ(count_prepared_issuers(), 1);
+  TestSocket client(port());
+  client.StartTls(kOnlyHttp1);
+  const std::vector<tls::Certificate> sent = PeerChainOf(client.tls());
+  ASSERT_EQ(sent.size(), 2);
+  EXPECT_TRUE(tls::AreSame(sent[0], folder_->identity()->leaf()));
+  EXPECT_TRUE(tls::AreSame(sent[1], folder_->identity()->authorities.front()));
+
+  kvorum::testing::AppendToAuthorities(own_, kvorum::testing::ReadFile(own_ + "/ca.crt"));
+  Reload();
+  EXPECT_EQ(count_prepared_issuers(), 0);
 }
 
 TEST_F(TlsGatewayTest, RefusesPlaintextAndForeignCertificates) {
