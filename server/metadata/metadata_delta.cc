@@ -128,6 +128,11 @@ void MetadataDelta::ReplayRemoveTopic(const v1::RemoveTopicRecord& record, Offse
   Change<ConfigsImage>().ForgetTopic(record, offset, Get<TopicsImage>());
 }
 
+// The two images of a leader share the values in these records.
+template <typename Record>
+concept HasTenantValues = std::is_same_v<Record, v1::TenantRevisionRecord> ||
+                          std::is_same_v<Record, v1::TenantContentRecord>;
+
 void MetadataDelta::Replay(const v1::MetadataRecord& record, Offset offset) {
   VisitRecord(
       record,
@@ -176,7 +181,7 @@ void MetadataDelta::Replay(const v1::MetadataRecord& record, Offset offset) {
           [&](const v1::EntryRecord& inner) {
             Change<EntriesImage>().Replay(inner, offset, Get<BrokersImage>(), twin_entries_);
           },
-          [&](const v1::TenantRevisionRecord& inner) {
+          [&](const HasTenantValues auto& inner) {
             Change<TenantsImage>().Replay(inner, offset, twin_tenants_);
           },
           [&](const v1::ConfigRecord& inner) {

@@ -32,9 +32,12 @@ KeyVersion::KeyVersion(std::string_view key, std::string_view value, const Field
 }
 
 KeyVersion::KeyVersion(const v1::TenantKey& record)
-    : KeyVersion(record.key(), record.value(),
-                 {Revision(record.create_revision()), Revision(record.mod_revision()),
-                  record.version(), LeaseId(record.lease()), record.index()}) {}
+    : KeyVersion(record.key(), record.value(), FieldsOf(record)) {}
+
+KeyVersion::Fields KeyVersion::FieldsOf(const v1::TenantKey& record) {
+  return {Revision(record.create_revision()), Revision(record.mod_revision()), record.version(),
+          LeaseId(record.lease()), record.index()};
+}
 
 void KeyVersion::ToRecord(v1::TenantKey& record) const {
   record.mutable_key()->assign(key());

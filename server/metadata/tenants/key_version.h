@@ -67,7 +67,10 @@ class KeyVersion {
   KeyVersion(std::string_view key, std::string_view value, const Fields& fields);
   explicit KeyVersion(const v1::TenantKey& record);
 
-  explicit operator bool() const { return !bytes_.view().empty(); }
+  static Fields FieldsOf(const v1::TenantKey& record);
+
+  // Unlike the size, the address needs no access to the version's memory.
+  explicit operator bool() const { return bytes_.view().data() != nullptr; }
 
   // These require a version.
   const Fields& fields() const { return head().fields; }

@@ -173,7 +173,7 @@ void Keyspace::Grant(const v1::TenantLeaseRecord& record, Offset offset) {
   content_hash_ += HashOfLease(id, record.ttl_seconds());
 }
 
-void Keyspace::Load(const v1::TenantContentRecord& record, Offset offset) {
+void Keyspace::Load(const v1::TenantContentRecord& record, Offset offset, const Keyspace* twin) {
   origins_.Load(record);
   for (const v1::TenantLeaseRecord& lease : record.leases()) {
     if (!leases_.Contains(LeaseId(lease.lease_id()))) {
@@ -181,7 +181,7 @@ void Keyspace::Load(const v1::TenantContentRecord& record, Offset offset) {
     }
   }
   for (const v1::TenantKey& key : record.keys()) {
-    Store(LoadVersion(key));
+    Store(LoadVersion(key, twin));
   }
   // A newer change, or the live key, has already created the change that a put completes here.
   for (const v1::TenantContentRecord::Change& change : record.changes()) {
@@ -195,8 +195,12 @@ void Keyspace::Load(const v1::TenantContentRecord& record, Offset offset) {
   }
 }
 
-KeyVersion Keyspace::LoadVersion(const v1::TenantKey& record) {
-  KeyVersion version(record);
+KeyVersion Keyspace::LoadVersion(const v1::TenantKey& record, const Keyspace* twin) {
+  const KeyVersion* same =
+      twin == nullptr ? nullptr : twin->keys_.Find(std::string_view(record.key()));
+  const bool is_shared = same != nullptr && same->fields() == KeyVersion::FieldsOf(record) &&
+                         same->value() == record.value();
+  KeyVersion version = is_shared ? *same : KeyVersion(record);
   if (record.in_history()) {
     SetChange(version.place(), {.after = version});
   }

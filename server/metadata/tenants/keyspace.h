@@ -91,7 +91,8 @@ class Keyspace {
   int32_t RemainingAfterSlice(const v1::TenantRevisionRecord& record, RevisionProgress progress,
                               int32_t slice) const;
   void Grant(const v1::TenantLeaseRecord& record, Offset offset);
-  void Load(const v1::TenantContentRecord& record, Offset offset);
+  // Shares the versions that are live in `twin`, which can be null.
+  void Load(const v1::TenantContentRecord& record, Offset offset, const Keyspace* twin = nullptr);
   // Raises the three revisions. Drops up to `max_drops` of the changes below `trimmed`. If that is
   // 0, it drops all of them, unless `trimmed` stays as it is.
   void Advance(Revision revision, Revision compacted, Revision trimmed, int32_t max_drops = 0);
@@ -109,7 +110,7 @@ class Keyspace {
   void Remove(const KeyVersion& version);
   // Takes a version that is no longer live out of the sums and out of its lease.
   void Release(const KeyVersion& version);
-  KeyVersion LoadVersion(const v1::TenantKey& record);
+  KeyVersion LoadVersion(const v1::TenantKey& record, const Keyspace* twin = nullptr);
   // Adds a change, or replaces the one at `place`.
   void SetChange(Place place, Change change);
   void DropOldestChange();

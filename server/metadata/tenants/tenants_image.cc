@@ -215,10 +215,13 @@ void TenantsImage::Replay(const v1::TenantCompactionRecord& record, Offset offse
   });
 }
 
-void TenantsImage::Replay(const v1::TenantContentRecord& record, Offset offset) {
+void TenantsImage::Replay(const v1::TenantContentRecord& record, Offset offset,
+                          const TenantsImage* twin) {
+  const Tenant* same = twin == nullptr ? nullptr : twin->Find(TenantId(record.tenant_id()));
   applied_changes += record.keys_size() + record.leases_size();
-  ChangeTenant(TenantId(record.tenant_id()), offset,
-               [&](Tenant& tenant) { tenant.keyspace.Load(record, offset); });
+  ChangeTenant(TenantId(record.tenant_id()), offset, [&](Tenant& tenant) {
+    tenant.keyspace.Load(record, offset, same == nullptr ? nullptr : &same->keyspace);
+  });
 }
 
 void TenantsImage::Replay(const v1::TenantPurgeRecord& record, Offset offset) {

@@ -90,9 +90,9 @@ struct TenantsImage {
   void Replay(const v1::RemoveTenantRecord& record, Offset offset);
   // Versions that `twin` already holds are shared with it. It can be null.
   void Replay(const v1::TenantRevisionRecord& record, Offset offset, const TenantsImage* twin);
+  void Replay(const v1::TenantContentRecord& record, Offset offset, const TenantsImage* twin);
   void Replay(const v1::TenantLeaseRecord& record, Offset offset);
   void Replay(const v1::TenantCompactionRecord& record, Offset offset);
-  void Replay(const v1::TenantContentRecord& record, Offset offset);
   void Replay(const v1::TenantPurgeRecord& record, Offset offset);
   void Replay(const v1::EtcdMemberRecord& record, Offset offset);
 

@@ -248,6 +248,27 @@ TEST_P(HistoryTest, ABackupHasTheKeysAndLeasesButNoChanges) {
   EXPECT_FALSE(keyspace().changes().empty());
 }
 
+TEST_P(HistoryTest, LoadedKeysShareOnlyEqualVersionsWithTheTwin) {
+  for (const char* key : {"other fields", "other value", "same"}) {
+    ASSERT_EQ(Put(key, "value"), v1::TENANT_ERROR_NONE);
+  }
+  v1::MetadataRecord record;
+  v1::TenantContentRecord& content = *record.mutable_tenant_content();
+  content.set_tenant_id(tenant().id().value());
+  for (const auto& [key, version] : keyspace().keys()) {
+    version.ToRecord(*content.add_keys());
+  }
+  content.mutable_keys(0)->set_version(7);
+  content.mutable_keys(1)->set_value("other");
+  MetadataDelta delta(world_.image(), /*twin=*/&world_.image());
+  delta.Replay(record, world_.image().provenance().end_offset - 1);
+  const auto loaded = delta.Apply(world_.image().provenance());
+  const Keyspace::Keys& keys = loaded->tenants().FindByName("app")->keyspace.keys();
+  EXPECT_EQ(keys.Find("other fields")->fields().version, 7);
+  EXPECT_EQ(keys.Find("other value")->value(), "other");
+  EXPECT_TRUE(keys.Find("same")->value().data() == keyspace().keys().Find("same")->value().data());
+}
+
 TEST_P(HistoryTest, APastReadOfAHotKeyTakesFewSteps) {
   for (int i = 2; i <= 2'000; ++i) {
     ASSERT_EQ(Put("hot", std::to_string(i)), v1::TENANT_ERROR_NONE);
