@@ -218,10 +218,12 @@ tests:
       - {series: 'kvorum_tenant_max_bytes{job="kvorum",instance="a",tenant="app"}', values: '100+0x20'}
       - {series: 'kvorum_tenant_max_bytes{job="kvorum",instance="b",tenant="app"}', values: '100+0x20'}
       - {series: 'kvorum_tenant_max_bytes{job="kvorum",instance="a",tenant="idle"}', values: '100+0x20'}
+      - {series: 'kvorum_health_problems{job="kvorum",instance="a",kind="tenant_filling"}', values: '0+0x12 1+0x2 0+0x4'}
+      - {series: 'kvorum_health_problems{job="kvorum",instance="a",kind="tenant_full"}', values: '0+0x15 1+0x4'}
     promql_expr_test:
-      - {expr: *firing, eval_time: 14m, exp_samples: []}
+      - {expr: *firing, eval_time: 17m, exp_samples: []}
       - expr: *firing
-        eval_time: 16m
+        eval_time: 19m
         exp_samples: [{labels: '{alertname="KvorumTenantFilling"}', value: 1}]
 
   - name: the limit cuts one tenant's history, while another compacts its own and a controller has just restarted
@@ -236,10 +238,11 @@ tests:
       - {series: 'kvorum_tenant_oldest_change_age_seconds{job="kvorum",instance="a",tenant="tidy"}', values: '60+0x30'}
       - {series: 'kvorum_tenant_history_bytes{job="kvorum",instance="a",tenant="tidy"}', values: '5+0x30'}
       - {series: 'kvorum_tenant_max_history_bytes{job="kvorum",instance="a",tenant="tidy"}', values: '100+0x30'}
+      - {series: 'kvorum_health_problems{job="kvorum",instance="a",kind="tenant_history_short"}', values: '0+0x12 1+0x17'}
     promql_expr_test:
-      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - {expr: *firing, eval_time: 22m, exp_samples: []}
       - expr: *firing
-        eval_time: 21m
+        eval_time: 24m
         exp_samples: [{labels: '{alertname="KvorumTenantHistoryShort"}', value: 1}]
 
   - name: keys fill the memory

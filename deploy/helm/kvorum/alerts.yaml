@@ -186,7 +186,10 @@ groups:
             At the limit, writes that add data to this namespace fail. Delete entries, or raise the limit.
 
       - alert: KvorumTenantFilling
-        expr: max by (job, namespace, tenant) (kvorum_tenant_bytes / kvorum_tenant_max_bytes) >= 0.8
+        # The health report decides. It has no label for the tenant, so the tenants' own metrics supply the name.
+        expr: >-
+          max by (job, namespace, tenant) (kvorum_tenant_bytes / kvorum_tenant_max_bytes) >= 0.8
+          and on (job, namespace) kvorum_health_problems{kind=~"tenant_filling|tenant_full"} > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -231,6 +234,7 @@ groups:
         expr: >-
           max by (job, namespace, tenant) (kvorum_tenant_oldest_change_age_seconds) < 300
           and max by (job, namespace, tenant) (kvorum_tenant_history_bytes / kvorum_tenant_max_history_bytes) >= 0.8
+          and on (job, namespace) kvorum_health_problems{kind="tenant_history_short"} > 0
         for: 10m
         labels: {severity: warning}
         annotations:
