@@ -20,7 +20,7 @@ import (
 	"kvorum.invalid/kvorum.git/tests/etcd/cluster"
 )
 
-var programsDir = flag.String("programs", "", "the directory of Kubernetes, Patroni, PostgreSQL, CoreDNS, Traefik, Python and the folder jetcd")
+var programsDir = flag.String("programs", "", "the directory of the programs that tests/nightly.sh etcd installs")
 
 // deployment is a cluster with the unmodified programs that use it.
 type deployment struct {
