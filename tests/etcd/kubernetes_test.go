@@ -48,13 +48,13 @@ func (d *deployment) startAPIServer(members []*cluster.Member, identity string, 
 	return k
 }
 
-func startKubernetes(t *testing.T) *kubernetes {
+func startKubernetes(t *testing.T, serverFlags ...string) *kubernetes {
 	d := deploy(t, cluster.Options{TLS: true, NoTenant: true})
 	if !d.Etcd {
 		d.CreateTenant("kubernetes", "User:alice")
 	}
 	user := d.Certificates("alice")
-	k := d.startAPIServer(d.Members, user)
+	k := d.startAPIServer(d.Members, user, serverFlags...)
 	config := "--kubeconfig=" + d.File("kubeconfig", fmt.Sprintf(kubeconfig, k.url, user+"/ca.crt"))
 	d.spawn(program("kube-controller-manager", config, "--secure-port=0", "--flex-volume-plugin-dir="+d.Dir+"/plugins"))
 	d.spawn(program("kube-scheduler", config, "--secure-port=0"))
