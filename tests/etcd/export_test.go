@@ -76,22 +76,40 @@ func TestImportTakesBackupsGzipPipesAndPrefixes(t *testing.T) {
 	requireSameContents(t, readContents(t, other), onlyTeam(original, "a/"))
 }
 
+// restoreInEtcd returns the contents of an etcd that starts from the snapshot.
+func restoreInEtcd(t *testing.T, snapshot string) storeContents {
+	etcd := cluster.Start(t, cluster.Options{Etcd: true, Size: 1, Snapshot: snapshot})
+	defer etcd.Members[0].Kill()
+	return readContents(t, etcd.Client(clientv3.Config{}))
+}
+
 func TestEtcdRestoresEveryExport(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Size: 1})
 	client, backup := c.Client(clientv3.Config{}), filepath.Join(c.Dir, "backup")
-	fillTeams(t, client)
-	original := readContents(t, client)
-	c.Ctl("backup", "save", backup)
 	requireExport := func(want storeContents, flags ...string) {
 		t.Helper()
 		file := filepath.Join(t.TempDir(), "export.db")
 		c.Ctl(append([]string{"tenant", "export", cluster.Tenant, file}, flags...)...)
-		restored := readContents(t, cluster.Start(t, cluster.Options{Etcd: true, Size: 1, Snapshot: file}).Client(clientv3.Config{}))
+		restored := restoreInEtcd(t, file)
 		requireSameContents(t, restored, want)
 		requireEqual(t, "the revision", restored.revision, want.revision)
 	}
+	requireExport(storeContents{revision: 1})
+	fillTeams(t, client)
+	original := readContents(t, client)
+	c.Ctl("backup", "save", backup)
 	requireExport(original)
+
+	before := markTime()
+	ok(client.Put(bounded(t), "b/plain", "changed"))(t)
+	ok(client.Put(bounded(t), "b/new", ""))(t)
+	ok(client.Compact(bounded(t), ok(client.Delete(bounded(t), "a/plain"))(t).Header.Revision))(t)
+	requireExport(onlyTeam(readContents(t, client), "a/"), "--prefix=a/") // whose keys are older than its revision
+	requireExport(onlyTeam(original, ""), "--at", before)                 // which omits the lease without keys
+	ok(client.Revoke(bounded(t), clientv3.LeaseID(ok(client.Get(bounded(t), "b/leased"))(t).Kvs[0].Lease)))(t)
+	requireExport(onlyTeam(original, "b/plain"), "--at", before, "--prefix=b/")
+
 	c.Members[0].Kill()
 	requireExport(onlyTeam(original, "b/"), "--from-backup", backup, "--prefix=b/")
 	requireCtl(t, c, 2, "has no tenant none", "tenant", "export", "none", filepath.Join(c.Dir, "none"), "--from-backup", backup)

@@ -5,7 +5,9 @@ import (
 	"cmp"
 	"context"
 	"flag"
+	"fmt"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 
 	"kvorum.invalid/kvorum.git/tests/etcd/cluster"
@@ -49,4 +51,15 @@ func requireEqual[T comparable](t *testing.T, what string, got, want T) {
 	if got != want {
 		t.Fatalf("%s: got %v, want %v", what, got, want)
 	}
+}
+
+// awaitAtLeast waits until a counter has reached the goal, or the test has failed.
+func awaitAtLeast(t *testing.T, what string, counter *atomic.Int64, goal int64) {
+	t.Helper()
+	cluster.Eventually(t, what, func() error {
+		if got := counter.Load(); got < goal && !t.Failed() {
+			return fmt.Errorf("got %d, want %d", got, goal)
+		}
+		return nil
+	})
 }

@@ -126,7 +126,7 @@ func (c *Cluster) run(command *exec.Cmd) string {
 
 func (c *Cluster) initialize(flags ...string) {
 	for _, m := range c.Members {
-		m.await("listens", func() error { return get(nil, "http://"+m.web+"/livez") })
+		m.await("listens", func() error { return get(nil, m.WebURL()+"/livez") })
 	}
 	c.Ctl(append([]string{"cluster", "init"}, flags...)...)
 }

@@ -18,6 +18,9 @@ func (c *Cluster) url(address string) string {
 // URL returns the URL of the member's etcd API.
 func (m *Member) URL() string { return m.cluster.url(m.Address) }
 
+// WebURL returns the URL of a controller's web UI and metrics.
+func (m *Member) WebURL() string { return "http://" + m.web }
+
 // DataDir returns the member's data directory.
 func (m *Member) DataDir() string { return filepath.Join(m.cluster.Dir, fmt.Sprint("data-", m.ID)) }
 

@@ -34,7 +34,7 @@ next:
 // Metrics scrapes a controller. It returns an error if the controller's loops do not answer in time.
 func (m *Member) Metrics() (Metrics, error) {
 	client := http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
-	response, err := client.Get("http://" + m.web + "/metrics")
+	response, err := client.Get(m.WebURL() + "/metrics")
 	if err != nil {
 		return nil, err
 	}
