@@ -13,7 +13,7 @@
 #   kafka-versions   a fault run with brokers of all supported releases [Kafka's messages, records or releases]
 #   kafka-suite      Kafka's own integration tests [the results of Kafka's admin requests]
 #   etcd             100,000 calls beside etcd 3.7 and 3.6, its robustness checkers, real programs and long-lived clients [server/etcd or tenants]
-#   neighbours       large deletions, a full memory, and 15 minutes of the search for the costliest load [server/etcd or tenants]
+#   neighbours       large deletions and backups, a full memory, 200 tenants, and 15 minutes of the search for the costliest load [server/etcd or tenants]
 #   pulsar           Pulsar's tests of metadata stores, and a broker and bookie through failovers [the provider or the Java library]
 #   upgrade          rolling upgrades from levels 10 and 11, with Kafka brokers or old clients [records, or calls between controllers]
 #   unsigned-char    the unit tests with -funsigned-char, as on arm64 [a parser or an encoding]
@@ -104,21 +104,24 @@ run_on_kubernetes() {
 run_etcd() {
     local programs=$PWD/build/kubernetes-server # the environment is named after its first package
     tests/etcd/build.sh "$1" robustness
-    add_from_conda kubernetes-server coredns traefik postgresql python pip
+    add_from_conda kubernetes-server coredns traefik vault seaweedfs postgresql python pip
     "$programs/bin/pip" install --quiet 'patroni[etcd3,psycopg2-binary]' etcd3
     mvn -B -q -f tests/etcd/clients/pom.xml org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
         -DoutputDirectory="$programs/bin/jetcd"
+    CGO_ENABLED=0 go -C tests/etcd/clients/vitess test -c -vet=off -buildvcs=false -trimpath -tags vitess -o "$programs/bin/vitess-topology"
     tests/etcd/run.sh "$1" -test.run 'Differential|Robustness|Program' -calls 100000 -seed "$EPOCHSECONDS" \
         -programs "$programs/bin"
     tests/etcd/build_older.sh "$1"
-    tests/etcd/run.sh "$1" -test.run Differential -calls 100000 -seed "$EPOCHSECONDS" -etcd-bin "$(realpath "$1")/etcd-3.6"
+    tests/etcd/run.sh "$1" -test.run 'Differential|EveryExport' -calls 100000 -seed "$EPOCHSECONDS" \
+        -etcd-bin "$(realpath "$1")/etcd-3.6"
 }
 
 # Tests the isolation of tenants in the programs in $1, one test at a time.
 run_neighbours() {
     local status=0
     tests/etcd/build.sh "$1"
-    tests/etcd/run.sh "$1" -test.run 'LargeDeletion|DiskReplacement|SmallMemory|SmallLists' -test.parallel 1 -full-size || status=1
+    tests/etcd/run.sh "$1" -test.run 'LargeDeletion|DiskReplacement|SmallMemory|SmallLists|200Tenants|LargeBackup' \
+        -test.parallel 1 -full-size || status=1
     tests/etcd/run.sh "$1" -test.run Search -search 15m -seed "$EPOCHSECONDS" -save "$PWD/build/costliest.json" || status=1
     return "$status"
 }
@@ -133,7 +136,11 @@ upgrade_under_old_clients() {
     "build/$2/client/java/build.sh"
     tests/partitions/service_upgrade_run.py "$3" "build/$2"
     [[ $1 != 6ca4fa0 ]] || tests/partitions/tenant_upgrade_run.py "$3" "build/$2"
-    [[ $1 != f7fd6d8 ]] || tests/released/old_level_run.py "$3" "build/$2/build/release/bin"
+    if [[ $1 == f7fd6d8 ]]; then
+        tests/released/old_level_run.py "$3" "build/$2/build/release/bin"
+        tests/etcd/build.sh "$3"
+        tests/etcd/run.sh "$3" -test.run UpgradeToLevel12 -old-bin "$PWD/build/$2/build/release/bin"
+    fi
 }
 
 run_upgrades() {
