@@ -57,8 +57,6 @@ v1::BrokerPosition PositionOf(const FetchRequest& request,
 
 }  // namespace
 
-void FetchServer::OnConnected(ConnectionId connection) { snapshots_.OnConnected(connection); }
-
 void FetchServer::OnClosed(ConnectionId connection) {
   peers_.erase(connection);
   window_.OnClosed(connection);
@@ -348,9 +346,12 @@ std::optional<FetchResponse> FetchServer::AnswerFromLog(ConnectionId connection,
     return OfferSnapshot(connection, peer, fetch.position);
   }
   const TimePoint now = host_.now().now;
-  if (const TimePoint release = pacer_.ReleaseTime(fetch.position.offset, end.offset,
-                                                   state_.image.brokers->brokers.size(), now);
-      now < std::min(release, fetch.deadline)) {
+  const size_t brokers = state_.image.brokers->brokers.size();
+  const TimePoint earliest = head_start_.ReleaseTime(BrokerId(peer.replica_id));
+  const TimePoint release =
+      std::max(earliest, pacer_.ReleaseTime(fetch.position.offset, end.offset, brokers, now));
+  fetch.deadline = std::max(fetch.deadline, earliest);
+  if (now < std::min(release, fetch.deadline)) {
     next_deadline_ = std::min(next_deadline_, release);
     return std::nullopt;
   }

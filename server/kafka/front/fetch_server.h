@@ -10,6 +10,7 @@
 #include "server/kafka/front/broker_gate.h"
 #include "server/kafka/front/cluster_state.h"
 #include "server/kafka/front/fetch_pacer.h"
+#include "server/kafka/front/head_start.h"
 #include "server/kafka/front/ports.h"
 #include "server/kafka/front/send_window.h"
 #include "server/kafka/front/snapshot_cache.h"
@@ -38,9 +39,14 @@ class FetchServer {
         log_(backend, host, [this] { Poll(); }),
         snapshots_(backend, host, [this] { Poll(); }) {}
 
-  void OnConnected(ConnectionId connection);
+  void OnConnected(ConnectionId connection) { snapshots_.OnConnected(connection); }
   void OnClosed(ConnectionId connection);
-  void OnCommit(const publish::CommittedUpdate& update) { log_.OnCommit(update); }
+  void OnCommit(const publish::CommittedUpdate& update) {
+    log_.OnCommit(update);
+    if (!peers_.empty()) {
+      head_start_.OnCommit(update, host_.now().now);
+    }
+  }
 
   // Records the end of the log that a broker has applied, as its heartbeat reports it. That is 0
   // for a broker that is starting.
@@ -149,6 +155,7 @@ class FetchServer {
   TranslatedLog log_;
   SendWindow window_;
   FetchPacer pacer_;
+  HeadStart head_start_;
   SnapshotCache snapshots_;
   std::map<ConnectionId, Peer> peers_;  // only connections that fetch
   bool awaits_heartbeat_ = false;       // if false, no peer does
