@@ -53,8 +53,8 @@ def parse_options() -> argparse.Namespace:
         help=f"measure only these rows ({','.join(ROWS)}); as root, there are also {','.join(lost_machines.ROWS)}")
     add("--systems", type=list_of(report.SYSTEMS), default=list(report.SYSTEMS),
         help="measure only these systems (kraft,kvorum)")
-    add("--rounds", type=positive, help="take this many samples (failover and producer 5, topic and configs 3, "
-                                        "others 1)")
+    add("--rounds", type=positive, help="take this many samples (failover, producer and spread 5, topic and "
+                                        "configs 3, others 1)")
     add("--brokers", type=positive, default=300, help="simulate this many brokers, from 9 to 2000 (300)")
     add("--fetch-mib", type=int, choices=(1, 8), default=1, help="fetch as brokers from Kafka 4.3 on (1), or before")
     add("--tls", action="store_true", help="give the simulated brokers and their controllers TLS and ACLs")

@@ -32,6 +32,7 @@ LOSSES = (("vanish", "Broker killed and its address gone", 1000), ("silent", "A 
 ROWS = (
     Row("failover", "Active controller killed, until a topic is created", "ms", 25),
     Row("producer", "Leader broker killed, longest wait of a producer", "ms", 20),
+    Row("spread", "  With six partitions, led by all brokers", "ms"),
     Row("topic", "Creating a topic, until all brokers know it", "ms", 2),
     Row("topic.missed", "  Topics that a broker lacked after the answer", "of 1,000", target_value=1),
     Row("configs", "Config changes, {in_flight} in flight", "/s", 5),

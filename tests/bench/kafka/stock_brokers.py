@@ -13,6 +13,7 @@ SESSION_TIMEOUT_S = 9
 # Kvorum fences early only after it has reached the broker's port, which it first tries after a heartbeat.
 FIRST_KILL_S = 3
 WARM_UP_TOPICS = 50
+PREFERRED_ELECTION = 0
 
 
 class StockBrokers:
@@ -34,7 +35,16 @@ class StockBrokers:
         self._bed.settle()
 
     def producer(self) -> None:
-        topic, next_kill = self._create_topic(), time.monotonic() + FIRST_KILL_S
+        self._kill_leaders("producer", self._create_topic())
+
+    def spread(self) -> None:
+        """Uses a partition for each order of the brokers, so that both survivors become leaders and followers."""
+        topic = next(self._new_topics)
+        self._cluster.admin(messages.create_topics(messages.topic(topic, on=list(itertools.permutations(BROKERS)))))
+        self._kill_leaders("spread", topic)
+
+    def _kill_leaders(self, row: str, topic: str) -> None:
+        next_kill = time.monotonic() + FIRST_KILL_S
         for _ in self._bed.rounds(5):
             victim = self._cluster.brokers[self._cluster.partitions(topic)[0]["leaderId"]]
             victim.check_no_metadata_errors()
@@ -42,11 +52,13 @@ class StockBrokers:
             time.sleep(max(0.0, next_kill - time.monotonic()))
             self._java.execute("start_producer", addresses=self._addresses, topic=topic)
             victim.process.kill()
-            self._bed.record("producer", self._java.execute("finish_producer"))
+            self._bed.record(row, self._java.execute("finish_producer"))
             next_kill = time.monotonic() + SESSION_TIMEOUT_S
             victim.start()
             victim.wait_until_serving()
             self._cluster.wait_until_in_sync(topic)
+            if row == "spread":
+                self._cluster.ask_controller(messages.elect_leaders(PREFERRED_ELECTION, None))
 
     def configs(self) -> None:
         options = self._bed.options
@@ -104,8 +116,8 @@ class StockBrokers:
 
 
 # Brokers restart while they have few logs. Controllers are killed last, because a restart loses the JVM's warm-up.
-MEASUREMENTS = {"producer": StockBrokers.producer, "topic": StockBrokers.topic, "configs": StockBrokers.configs,
-                "failover": StockBrokers.failover, "hang": StockBrokers.hang}
+MEASUREMENTS = {"producer": StockBrokers.producer, "spread": StockBrokers.spread, "topic": StockBrokers.topic,
+                "configs": StockBrokers.configs, "failover": StockBrokers.failover, "hang": StockBrokers.hang}
 ROWS = tuple(MEASUREMENTS)
 
 

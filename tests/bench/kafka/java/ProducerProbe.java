@@ -1,4 +1,5 @@
 import com.fasterxml.jackson.databind.JsonNode;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -7,13 +8,12 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** Sends one record after another with acks=all, and times each. */
+/** Sends one record after another to each partition with acks=all, and times each. */
 final class ProducerProbe {
   private static final int WARM_UP_RECORDS = 50;
 
   private final KafkaProducer<String, String> producer;
-  private final ProducerRecord<String, String> record;
-  private final FutureTask<Double> longestWait = new FutureTask<>(this::sendUntilFinished);
+  private final List<FutureTask<Double>> longestWaits = new ArrayList<>();
   private volatile boolean finishing;
 
   /** Returns after the warm-up. */
@@ -22,22 +22,30 @@ final class ProducerProbe {
         Map.of("bootstrap.servers", String.join(",", brokers), "acks", "all"));
     properties.properties().forEach(one -> settings.put(one.getKey(), one.getValue().asText()));
     producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer());
-    record = new ProducerRecord<>(topic, "x".repeat(100));
-    for (int i = 0; i < WARM_UP_RECORDS; i++) {
-      producer.send(record).get();
+    for (var partition : producer.partitionsFor(topic)) {
+      var record =
+          new ProducerRecord<String, String>(topic, partition.partition(), null, "x".repeat(100));
+      for (int i = 0; i < WARM_UP_RECORDS; i++) {
+        producer.send(record).get();
+      }
+      longestWaits.add(new FutureTask<>(() -> sendUntilFinished(record)));
     }
-    new Thread(longestWait).start();
+    longestWaits.forEach(task -> new Thread(task).start());
   }
 
   /** Waits until a record sent after this call is acknowledged. Returns the longest wait in ms. */
   double finish() throws Exception {
     finishing = true;
     try (producer) {
-      return longestWait.get();
+      double longest = 0;
+      for (var task : longestWaits) {
+        longest = Math.max(longest, task.get());
+      }
+      return longest;
     }
   }
 
-  private double sendUntilFinished() throws Exception {
+  private double sendUntilFinished(ProducerRecord<String, String> record) throws Exception {
     long longest = 0;
     boolean isLast;
     do {
