@@ -232,19 +232,23 @@ JsonObject Inventory::BrokerJson(const Broker& broker) const {
 }
 
 Inventory::Result Inventory::ListBrokers(std::string_view query) const {
-  KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters, UrlQuery::Parse(query, {"search", "from"}));
+  KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters,
+                          UrlQuery::Parse(query, {"search", "sort", "from"}));
+  KVORUM_ASSIGN_OR_RETURN(const std::string_view sort, parameters.Choice("sort", {"name"}));
   KVORUM_ASSIGN_OR_RETURN(const int32_t first, parameters.Number("from", 0));
   const NameSearch search(parameters.Text("search"));
-  ListPage page(limits_);
+  ListPage page(limits_, /*is_ranked=*/!sort.empty());
   for (auto it = brokers_.brokers.lower_bound(BrokerId(first)); it != brokers_.brokers.end();
        ++it) {
     const Broker& broker = *it->value;
     const auto id = [&] { return std::to_string(broker.id.value()); };
+    const std::string_view name =
+        access_ == InventoryAccess::kRestricted ? std::string_view() : broker.name;
     const bool matches = search.Matches(id()) || search.Matches(HostOf(broker)) ||
-                         (access_ != InventoryAccess::kRestricted && search.Matches(broker.name)) ||
+                         search.Matches(name) ||
                          (access_ == InventoryAccess::kFull && search.Matches(broker.rack));
     const auto row = [&] { return BrokerJson(broker); };
-    if (!page.Offer(matches, row, id)) {
+    if (!page.Offer(matches, row, id, /*score=*/name.empty() ? 0 : 1, name)) {
       break;
     }
   }

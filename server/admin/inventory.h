@@ -49,7 +49,7 @@ class Inventory {
   Result DescribeTopic(std::string_view query) const;
   // Lists the partitions that are being reassigned, by topic id. The parameter is from.
   Result ListReassignments(std::string_view query) const;
-  // Lists brokers by id. The parameters are search and from.
+  // Lists brokers by id, or by name. The parameters are search, sort and from.
   Result ListBrokers(std::string_view query) const;
   // Describes a broker. The parameter is id.
   Result DescribeBroker(std::string_view query) const;

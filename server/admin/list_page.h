@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <cstring>
-#include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "server/admin/inventory.h"
@@ -38,7 +38,7 @@ class NameSearch {
 };
 
 // Collects one page of a list and enforces the limits. A ranked page has the items with the highest
-// scores instead of the first ones.
+// scores instead of the first ones. Among equal scores, it orders them by name.
 class ListPage {
  public:
   explicit ListPage(const InventoryLimits& limits, bool is_ranked = false)
@@ -46,23 +46,23 @@ class ListPage {
 
   // Examines one item, and adds `row()` if it matches. Returns false if the page ended before this
   // item, in which case `cursor()` is where the next page starts. A full page continues to the
-  // next match, so that the last page is not empty.
+  // next match, so that the last page is not empty. `name` must outlive the page.
   template <typename Row, typename Cursor>
-  bool Offer(bool matches, Row row, Cursor cursor, double score = 0) {
+  bool Offer(bool matches, Row row, Cursor cursor, double score = 0, std::string_view name = "") {
     if (++examined_ > limits_.max_examined ||
         (matches && !is_ranked_ && rows_.size() == limits_.page_size)) {
       next_ = cursor();
       return false;
     }
     is_cut_ = is_cut_ || (matches && rows_.size() == limits_.page_size);
-    const auto place =
-        std::ranges::upper_bound(scores_, is_ranked_ ? score : 0, std::greater()) - scores_.begin();
+    const Rank rank = is_ranked_ ? Rank(-score, name) : Rank();
+    const auto place = std::ranges::upper_bound(ranks_, rank) - ranks_.begin();
     if (matches && static_cast<size_t>(place) < limits_.page_size) {
-      scores_.insert(scores_.begin() + place, is_ranked_ ? score : 0);
+      ranks_.insert(ranks_.begin() + place, rank);
       rows_.insert(rows_.begin() + place, row());
     }
     if (rows_.size() > limits_.page_size) {
-      scores_.pop_back();
+      ranks_.pop_back();
       rows_.pop_back();
     }
     return true;
@@ -80,11 +80,13 @@ class ListPage {
   }
 
  private:
+  using Rank = std::pair<double, std::string_view>;  // the negated score, and the name
+
   const InventoryLimits limits_;
   const bool is_ranked_;
   bool is_cut_ = false;  // a ranked page has left out a match
   size_t examined_ = 0;
-  std::vector<double> scores_;  // of the rows, in descending order
+  std::vector<Rank> ranks_;  // of the rows, in ascending order
   std::vector<JsonObject> rows_;
   std::string next_;
 };

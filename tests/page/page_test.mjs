@@ -6,7 +6,6 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import http from 'node:http';
-import os from 'node:os';
 import path from 'node:path';
 import {after, before, test} from 'node:test';
 import {setTimeout} from 'node:timers/promises';
@@ -14,9 +13,9 @@ import {fileURLToPath} from 'node:url';
 
 import {BrokerFleet} from './broker_fleet.mjs';
 import {Cluster} from './cluster.mjs';
+import {checkNamedNodes, checkUnassignedTopic} from './exclusive.mjs';
 import {loadPrerequisites} from './prerequisites.mjs';
 import {testTenants} from './tenants.mjs';
-import {checkUnassignedTopic} from './unassigned.mjs';
 
 const MARKUP = '<img src="http://192.0.2.1/x" onerror="alert(1)"><script>alert(2)</script>';
 const FLAGS = ['--disable-quic', '--no-first-run', '--disable-background-networking', '--disable-component-update',
@@ -444,8 +443,7 @@ test('an exclusive topic shows its owners, loads, standbys and moves', async () 
     // Its use, its load, its partition, and the standbys of the two other partitions.
     await sees('#nodes tbody', /<b>busy<\/b>\s+\d+%\s+[1-9][\d.]*\/s\s+1\s+2\s/, 60_000);
     await inspectBothWidths('owners');
-    await follow('#partitions', os.hostname());
-    await sees('#broker h2', /^Broker 1\d{9}$/);
+    await checkNamedNodes({sees, follow});
   } finally {
     await own.stop();
   }

@@ -1,7 +1,7 @@
 // Renders brokers. Heartbeats and lag come from /api/overview, because only the leader knows them.
 import {badge, el, facts, note, section, separated, styled, summary, table} from './dom.js';
 import {NONE, ago, count, digits, number} from './format.js';
-import {brokerLink, emptyText, pager} from './route.js';
+import {brokerLink, emptyText, pager, sorter} from './route.js';
 
 const MAX_UNHEALTHY = 10;  // rows on the overview
 const STATES = {
@@ -61,12 +61,14 @@ export function unhealthyBrokersSection(overview) {
       brokerTable(brokers.slice(0, MAX_UNHEALTHY)));
 }
 
-export function brokersSections({brokers, next}, route, overview) {
+export function brokersSections(page, route, overview) {
+  const {brokers, next} = page;
   const isFiltered = route.parameters.search || route.parameters.from;
   const reported = (overview.brokers || []).length;
   return [
     !isFiltered && unhealthyBrokersSection(overview),
     section('brokers', 'Brokers',
+        (route.parameters.sort || brokers.some(({name}) => name)) && sorter('brokers', route, [['', 'by ID'], ['name', 'by name']], page),
         reported < number(overview.brokerCount) &&
             summary(`Lag and heartbeats are shown for at most ${count(reported, 'broker')}, unhealthy ones first.`),
         brokerTable(brokers.map((broker) => withLiveness(broker, overview))) ||

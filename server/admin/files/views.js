@@ -82,7 +82,7 @@ export const VIEWS = new Map(Object.entries({
     tab: 'brokers',
     title: () => 'Brokers',
     search: 'Search brokers by ID, name, host or rack',
-    urls: ({search, from}) => [withQuery('/api/brokers', {search, from})],
+    urls: ({search, sort, from}) => [withQuery('/api/brokers', {search, sort, from})],
     render: ([page], {route, overview}) => brokersSections(page, route, overview),
   },
   broker: {

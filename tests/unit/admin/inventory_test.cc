@@ -5,6 +5,7 @@
 #include <google/protobuf/util/json_util.h>
 #include <gtest/gtest.h>
 
+#include <array>
 #include <string>
 #include <vector>
 
@@ -68,6 +69,7 @@ class InventoryTest : public ::testing::Test {
       broker.set_broker_id(id);
       broker.set_incarnation_id(std::string(Uuid::kBytes, static_cast<char>(id)));
       broker.set_rack(id == 2 ? "West" : "east");
+      broker.set_name(std::array{"", "zeta", "alpha"}.at(static_cast<size_t>(id) - 1));
       broker.add_endpoints()->set_host("host-" + std::to_string(id));
       brokers_.Replay(broker, Offset(id));
     }
@@ -146,6 +148,15 @@ TEST_F(InventoryTest, PagesAndSearchesBrokers) {
   EXPECT_THAT(pages(""), ElementsAre("1 2", "3"));
   EXPECT_THAT(pages("search=west&"), ElementsAre("2"));
   EXPECT_THAT(pages("search=host-3&"), ElementsAre("3"));
+}
+
+TEST_F(InventoryTest, SortsBrokersOnlyByNamesThatItMayShow) {
+  const auto sorted = [](const Inventory& inventory) {
+    return Pages(inventory, &Inventory::ListBrokers, "sort=name&", "brokers", "brokerId");
+  };
+  EXPECT_THAT(sorted(With({})), ElementsAre("3 2 1"));
+  EXPECT_THAT(sorted(With({.page_size = 1})), ElementsAre("3"));
+  EXPECT_THAT(sorted(With({}, InventoryAccess::kRestricted)), ElementsAre("1 2 3"));
 }
 
 TEST_F(InventoryTest, ReturnsAnEmptyPagePastTheLastPartition) {
