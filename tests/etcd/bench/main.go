@@ -67,7 +67,9 @@ func allRows() (rows []row) {
 		row{"long-history", func(t *trial) []metric { return t.growth(true) }},
 		row{"upkeep", (*trial).upkeep},
 		row{"neighbour", (*trial).besideFlood},
-		row{"deletion", (*trial).besideDeletion})
+		row{"deletion", (*trial).besideDeletion},
+		row{"planes-1", func(t *trial) []metric { return t.planes(1) }},
+		row{"planes-200", func(t *trial) []metric { return t.planes(200) }})
 	for i, finding := range costly.Saved() {
 		rows = append(rows, row{fmt.Sprint(costlyPrefix, i+1), func(t *trial) []metric { return t.besideLoad(finding.Load) }})
 	}
