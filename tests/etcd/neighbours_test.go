@@ -146,7 +146,7 @@ func TestALateCancellationKeepsTheKeyOfARepeatedLock(t *testing.T) {
 			requireEqual(t, "keys of a contender that has given up", keysAfterCancellation(keyOf(name, lease)), 0)
 			continue
 		}
-		cluster.Must(t, late.Signal(syscall.SIGSTOP))
+		late.Suspend(t)
 		cancel()
 		<-first
 		repeated := contend(ctx, healthy, name, lease)

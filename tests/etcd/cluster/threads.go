@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -8,6 +9,21 @@ import (
 	"strings"
 	"syscall"
 )
+
+// Suspend returns when all threads have stopped. A signal alone lets the others run until one of them has handled it.
+func (p *Process) Suspend(t TB) {
+	t.Helper()
+	Must(t, p.Signal(syscall.SIGSTOP))
+	Eventually(t, "the process stops", func() error {
+		threads, _ := filepath.Glob(p.procPath("task/*/stat"))
+		for _, thread := range threads {
+			if stat, err := os.ReadFile(thread); err == nil && !strings.Contains(string(stat), ") T ") {
+				return errors.New(string(stat))
+			}
+		}
+		return nil
+	})
+}
 
 // SuspendThreads stops the threads whose names match, and returns a function that resumes them. The calling goroutine
 // must call that function, because Linux ties a traced thread to the thread that attached it.
