@@ -97,7 +97,9 @@ func (u *upgrade) check(step string) {
 		awaitAtLeast(t, "a watch has caught up", &client.watched, response.Header.Revision)
 	}
 	for _, m := range u.Members {
-		u.tokens = append(u.tokens, tokenOf(t, m, "app", passwordOf("app")))
+		if !u.TLS { // the raw calls use plaintext, and a token does not depend on the transport
+			u.tokens = append(u.tokens, tokenOf(t, m, "app", passwordOf("app")))
+		}
 	}
 	// Go's client would hide a lost token by logging in again.
 	for _, m := range u.Members {
@@ -154,10 +156,15 @@ func TestUpgradeToLevel12UnderTraffic(t *testing.T) {
 	if *oldPrograms == "" {
 		t.Skip("needs -old-bin; `tests/nightly.sh upgrade` builds that release")
 	}
+	t.Run("plaintext", func(t *testing.T) { upgradeUnderTraffic(t, cluster.Options{}) })
+	t.Run("TLS", func(t *testing.T) { upgradeUnderTraffic(t, cluster.Options{TLS: true}) })
+}
+
+func upgradeUnderTraffic(t *testing.T, options cluster.Options) {
 	current := cluster.Programs
 	t.Cleanup(func() { cluster.Programs = current })
 	cluster.Programs = *oldPrograms
-	c := cluster.StartRelease(t, cluster.Options{})
+	c := cluster.StartRelease(t, options)
 	u, old, anonymous := &upgrade{Cluster: c, t: t}, cluster.Programs, c.Client(clientv3.Config{})
 	ok(anonymous.Put(bounded(t), "open", "before"))(t)
 	var stops []func()
