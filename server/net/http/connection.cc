@@ -37,10 +37,11 @@ void Connection::OnReady() {
   QueueRead();
 }
 
-// The ports get equal time. On one port, small requests do not wait behind bulky connections.
+// The ports get equal time. On one port, so do new connections, those with small requests and bulky
+// ones, so that a backlog of one kind delays neither of the others.
 void Connection::QueueRead() {
   is_reading_ = true;
-  reads_.Add(2 * static_cast<uint64_t>(context_.peer.port) + (is_bulky_ ? 1 : 0),
+  reads_.Add(3 * static_cast<uint64_t>(context_.peer.port) + static_cast<uint64_t>(last_input_),
              [this, self = shared_from_this()](Now) { Read(); });
 }
 
@@ -49,11 +50,13 @@ void Connection::Read() {
   is_reading_ = false;
   const std::span<char> buffer = buffers_.input;
   const std::optional<size_t> size =
-      stream_.ReadSome(is_bulky_ ? buffer : buffer.first(kBulkyBytes));
+      stream_.ReadSome(last_input_ == Input::kBulky ? buffer : buffer.first(kBulkyBytes));
   if (!size.has_value()) {
     return Close(stream_.tls_error());
   }
-  is_bulky_ = *size == 0 ? is_bulky_ : *size >= kBulkyBytes;
+  if (*size > 0) {
+    last_input_ = *size >= kBulkyBytes ? Input::kBulky : Input::kSmall;
+  }
   if (*size > 0 && !has_ended_) {
     Receive({buffers_.input.data(), *size});
   }

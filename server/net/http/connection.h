@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -52,6 +53,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   const net::Stream& stream() const { return stream_; }
 
  private:
+  enum class Input : uint8_t { kNone, kSmall, kBulky };
+
   void OnReady();
   void QueueRead();
   void Read();
@@ -74,8 +77,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::string unsent_;                // that the socket has not accepted
   std::string problem_;
   size_t reserved_bytes_ = 0;
+  Input last_input_ = Input::kNone;
   bool is_reading_ = false;  // it waits for input, or in `reads_`
-  bool is_bulky_ = true;     // its last read was large, or it is new
   bool is_flush_scheduled_ = false;
   bool is_blocked_ = false;  // a write waits for the socket
   bool has_ended_ = false;   // the session is over, and input is discarded
