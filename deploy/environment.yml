@@ -27,6 +27,7 @@ dependencies:
   - xxhash=0.8
   - jemalloc=5.3
   - nlohmann_json=3.12
+  - simdjson=4.6
   - tomlplusplus=3.3
   - asio=1.36
   - libboost-headers=1.91

@@ -21,20 +21,20 @@ fi
 
 runtime=(
     libgrpc++1.51 libprotobuf32 librocksdb7.8 libspdlog1.10 libfmt9 libxxhash0 libjemalloc2
-    libprometheus-cpp-core1.0 libssl3 libre2-9 libnghttp2-14 zlib1g
+    libprometheus-cpp-core1.0 libssl3 libre2-9 libsimdjson14 libnghttp2-14 zlib1g
 )
 system=$(sed -nE 's/^(ID|VERSION_ID)="?([^"]*)"?$/\1=\2/p' /etc/os-release 2>/dev/null | sort | cut -d= -f2 | xargs) || true
 if [[ $system == "debian 13" ]]; then
     runtime=(
         libgrpc++1.51t64 libprotobuf32t64 librocksdb9.10 libspdlog1.15 libfmt10 libxxhash0 libjemalloc2
-        libprometheus-cpp-core1.0 libssl3t64 libre2-11 libnghttp2-14 zlib1g
+        libprometheus-cpp-core1.0 libssl3t64 libre2-11 libsimdjson25 libnghttp2-14 zlib1g
     )
 fi
 build=(
     g++ cmake ninja-build ccache lld pkg-config git python3 python3-venv dpkg-dev patchelf
     libgrpc++-dev protobuf-compiler-grpc libprotobuf-dev protobuf-compiler
     libabsl-dev librocksdb-dev libspdlog-dev libfmt-dev libcli11-dev prometheus-cpp-dev libxxhash-dev
-    libjemalloc-dev libtomlplusplus-dev libssl-dev nlohmann-json3-dev
+    libjemalloc-dev libtomlplusplus-dev libssl-dev nlohmann-json3-dev libsimdjson-dev
     libasio-dev libboost-dev libcrypt-dev libnghttp2-dev zlib1g-dev libre2-dev libgtest-dev libgmock-dev libbenchmark-dev
 )
 in_conda=0

@@ -1,13 +1,13 @@
 #include "server/etcd/gateway/json_reader.h"
 
 #include <fmt/format.h>
+#include <google/protobuf/arena.h>
 #include <google/protobuf/descriptor.h>
+#include <simdjson.h>
 
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
-#include <memory>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
 
@@ -21,7 +21,7 @@ namespace {
 
 using google::protobuf::FieldDescriptor;
 using google::protobuf::Message;
-using Json = nlohmann::json;
+using Json = simdjson::dom::element;
 
 absl::Status InvalidField(const FieldDescriptor& field, std::string_view problem) {
   return absl::InvalidArgumentError(
@@ -63,6 +63,21 @@ std::optional<std::string> PlainIntegerOf(std::string_view number) {
   return sign + digits;
 }
 
+// Returns true if `text` ends with a backslash that escapes the next character.
+bool EndsInEscape(std::string_view text) {
+  return (text.size() - (text.find_last_not_of('\\') + 1)) % 2 == 1;
+}
+
+// Returns the position of the quote that closes a string, or npos. `from` is inside the string, and
+// not inside an escape sequence.
+size_t FindEndOfString(std::string_view text, size_t from) {
+  size_t quote = text.find('"', from);
+  while (quote != std::string_view::npos && EndsInEscape(text.substr(from, quote - from))) {
+    quote = text.find('"', quote + 1);
+  }
+  return quote;
+}
+
 // Returns `json` with the digits of each integer that has a point or an exponent, or nullopt if
 // there is none.
 std::optional<std::string> WithPlainIntegers(std::string_view json) {
@@ -70,9 +85,7 @@ std::optional<std::string> WithPlainIntegers(std::string_view json) {
   size_t copied = 0;
   for (size_t at = 0; at < json.size(); ++at) {
     if (json[at] == '"') {
-      for (++at; at < json.size() && json[at] != '"'; ++at) {
-        at += json[at] == '\\' ? 1 : 0;
-      }
+      at = std::min(FindEndOfString(json, at + 1), json.size());
     } else if (json[at] == '-' || absl::ascii_isdigit(json[at])) {
       const std::string_view number =
           json.substr(at, json.find_first_not_of("0123456789.eE+-", at) - at);
@@ -94,16 +107,16 @@ std::optional<Integer> IntegerOf(const Json& value) {
   const auto narrow = [](auto wide) {
     return std::in_range<Integer>(wide) ? std::optional(static_cast<Integer>(wide)) : std::nullopt;
   };
-  if (value.is_number_unsigned()) {
-    return narrow(value.get<uint64_t>());
+  if (value.is_uint64()) {
+    return narrow(value.get_uint64().value());
   }
-  if (value.is_number_integer()) {
-    return narrow(value.get<int64_t>());
+  if (value.is_int64()) {
+    return narrow(value.get_int64().value());
   }
   if (!value.is_string()) {
     return std::nullopt;
   }
-  const std::string text = PlainIntegerOf(value.get_ref<const std::string&>()).value_or("");
+  const std::string text = PlainIntegerOf(value.get_string().value()).value_or("");
   Integer number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   return error == std::errc() && end == text.data() + text.size() ? std::optional(number)
@@ -115,12 +128,13 @@ std::optional<std::string> TextOf(const Json& value, const FieldDescriptor& fiel
   if (!value.is_string()) {
     return std::nullopt;
   }
-  const auto& text = value.get_ref<const std::string&>();
+  const std::string_view text = value.get_string().value();
   if (field.type() != FieldDescriptor::TYPE_BYTES) {
-    return text;
+    return std::string(text);
   }
   std::string bytes;
-  return absl::Base64Unescape(text, &bytes) || absl::WebSafeBase64Unescape(text, &bytes)
+  return absl::Base64Unescape({text.data(), text.size()}, &bytes) ||
+                 absl::WebSafeBase64Unescape({text.data(), text.size()}, &bytes)
              ? std::optional(std::move(bytes))
              : std::nullopt;
 }
@@ -146,7 +160,7 @@ absl::Status ReadValue(const Json& value, const FieldDescriptor& field, Message&
       return store(IntegerOf<uint64_t>(value), &R::SetUInt64, &R::AddUInt64,
                    "must be an unsigned 64-bit integer");
     case FieldDescriptor::CPPTYPE_BOOL:
-      return store(value.is_boolean() ? std::optional(value.get<bool>()) : std::nullopt,
+      return store(value.is_bool() ? std::optional(value.get_bool().value()) : std::nullopt,
                    &R::SetBool, &R::AddBool, "must be true or false");
     case FieldDescriptor::CPPTYPE_STRING: {
       using Setter = void (R::*)(Message*, const FieldDescriptor*, std::string) const;
@@ -159,7 +173,8 @@ absl::Status ReadValue(const Json& value, const FieldDescriptor& field, Message&
         return store(IntegerOf<int>(value), &R::SetEnumValue, &R::AddEnumValue,
                      "must be a name or a number");
       }
-      const auto* known = field.enum_type()->FindValueByName(value.get_ref<const std::string&>());
+      const auto* known =
+          field.enum_type()->FindValueByName(std::string(value.get_string().value()));
       return known == nullptr ? absl::OkStatus()
                               : store(std::optional(known), &R::SetEnum, &R::AddEnum, "");
     }
@@ -174,8 +189,7 @@ absl::Status ReadValue(const Json& value, const FieldDescriptor& field, Message&
   }
 }
 
-const FieldDescriptor* FindField(const google::protobuf::Descriptor& type,
-                                 const std::string& name) {
+const FieldDescriptor* FindField(const google::protobuf::Descriptor& type, std::string_view name) {
   for (int i = 0; i < type.field_count(); ++i) {
     if (type.field(i)->name() == name || type.field(i)->json_name() == name) {
       return type.field(i);
@@ -185,13 +199,19 @@ const FieldDescriptor* FindField(const google::protobuf::Descriptor& type,
 }
 
 absl::Status ReadObject(const Json& object, Message& message) {
-  for (const auto& [name, value] : object.get_ref<const Json::object_t&>()) {
-    const FieldDescriptor* field = FindField(*message.GetDescriptor(), name);
-    if (field == nullptr || value.is_null()) {
+  const google::protobuf::Descriptor& type = *message.GetDescriptor();
+  const google::protobuf::Reflection& reflection = *message.GetReflection();
+  for (const auto [name, value] : object.get_object().value()) {
+    const FieldDescriptor* field = FindField(type, name);
+    if (field == nullptr) {
+      continue;
+    }
+    reflection.ClearField(&message, field);  // the last value of a name counts
+    if (value.is_null()) {
       continue;
     }
     const auto* oneof = field->containing_oneof();
-    if (oneof != nullptr && message.GetReflection()->HasOneof(message, oneof)) {
+    if (oneof != nullptr && reflection.HasOneof(message, oneof)) {
       return InvalidField(*field, "excludes another field that the request sets");
     }
     if (!field->is_repeated()) {
@@ -201,7 +221,7 @@ absl::Status ReadObject(const Json& object, Message& message) {
     if (!value.is_array()) {
       return InvalidField(*field, "must be a list");
     }
-    for (const Json& element : value) {
+    for (const Json element : value.get_array().value()) {
       KVORUM_RETURN_IF_ERROR(ReadValue(element, *field, message));
     }
   }
@@ -220,12 +240,15 @@ absl::StatusOr<std::string_view> JsonSplitter::Take(std::string_view& text) {
   }
   size_t size = 0;
   while (size < text.size() && (size == 0 || depth_ > 0)) {
-    const char c = text[size++];
     if (is_in_string_) {
-      is_in_string_ = is_escaped_ || c != '"';
-      is_escaped_ = !is_escaped_ && c == '\\';
+      const size_t from = size + (is_escaped_ ? 1 : 0);
+      const size_t quote = FindEndOfString(text, from);
+      is_in_string_ = quote == std::string_view::npos;
+      is_escaped_ = is_in_string_ && EndsInEscape(text.substr(from));
+      size = is_in_string_ ? text.size() : quote + 1;
       continue;
     }
+    const char c = text[size++];
     const bool opens = c == '{' || c == '[';
     is_in_string_ = c == '"';
     depth_ += opens ? 1 : 0;
@@ -243,12 +266,16 @@ absl::StatusOr<std::string_view> JsonSplitter::Take(std::string_view& text) {
 
 absl::StatusOr<std::string> JsonToWire(std::string_view json, const Message& prototype) {
   const std::optional<std::string> plain = WithPlainIntegers(json);
-  const Json object =
-      Json::parse(plain.has_value() ? *plain : json, /*cb=*/nullptr, /*allow_exceptions=*/false);
-  if (!object.is_object()) {
-    return absl::InvalidArgumentError("the request is not valid JSON in UTF-8");
+  const std::string_view text = plain.has_value() ? *plain : json;
+  simdjson::dom::parser parser;
+  Json object;
+  const simdjson::error_code error = parser.parse(text.data(), text.size()).get(object);
+  if (error != simdjson::SUCCESS || !object.is_object()) {
+    return absl::InvalidArgumentError(
+        "the request is not valid JSON in UTF-8, or has an integer of more than 64 bits");
   }
-  const std::unique_ptr<Message> message(prototype.New());
+  google::protobuf::Arena arena;
+  Message* const message = prototype.New(&arena);
   KVORUM_RETURN_IF_ERROR(ReadObject(object, *message));
   return message->SerializeAsString();
 }

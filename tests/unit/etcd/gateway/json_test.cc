@@ -57,6 +57,29 @@ TEST_F(JsonGatewayTest, ReadsNestedMessagesListsAndEnums) {
   }
 }
 
+TEST(JsonReaderTest, TakesTheLastValueOfARepeatedName) {
+  etcdserverpb::TxnRequest expected;
+  expected.add_compare()->set_version(2);
+  const char* const json = R"({"compare":[{},{}],"compare":[{"version":1,"version":2}],
+                               "success":[{}],"success":null})";
+  EXPECT_EQ(JsonToWire(json, expected).value(), expected.SerializeAsString());
+}
+
+TEST(JsonReaderTest, FindsTheEndOfAnObjectWhereverItsEscapesAreCut) {
+  const std::string_view object = R"({"a":"\\","}":"\"}\\\"}\\\\","":["\\\\\"]"]})";
+  const std::string stream = std::string(object) + "{}";
+  for (size_t piece_bytes = 1; piece_bytes <= stream.size(); ++piece_bytes) {
+    JsonSplitter splitter;
+    std::string taken;
+    do {
+      std::string_view piece = std::string_view(stream).substr(taken.size(), piece_bytes);
+      ASSERT_FALSE(piece.empty()) << piece_bytes;
+      taken += splitter.Take(piece).value();
+    } while (splitter.is_inside());
+    EXPECT_EQ(taken, object) << piece_bytes;
+  }
+}
+
 TEST_F(JsonGatewayTest, PrintsLikeProtobuf) {
   etcdserverpb::TxnResponse txn;
   txn.mutable_header()->set_cluster_id(UINT64_MAX);
