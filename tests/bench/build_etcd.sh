@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # Builds the etcd server that write_bench and stream_bench compare with, as build/etcd/etcd.
-# Needs Go 1.26 or later. Usage: build_etcd.sh [VERSION]
+# Needs Go 1.27 or later. Usage: build_etcd.sh [VERSION]
 set -euo pipefail
-version=${1:-v3.7.4}
+version=${1:-v3.7.5}
 module=go.etcd.io/etcd/server/v3
 folder=$(dirname "$0")/../../build/etcd
 
 if ! command -v go >/dev/null; then
-  echo "Go is not installed. Install Go 1.26 or later, or run the benchmarks with --no-etcd." >&2
+  echo "Go is not installed. Install Go 1.27 or later, or run the benchmarks with --no-etcd." >&2
   exit 1
 fi
 mkdir -p "$folder"

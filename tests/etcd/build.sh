@@ -5,8 +5,8 @@
 set -euo pipefail
 tools=$(realpath "$1")/etcd-tools
 go_minor=$(go version 2>/dev/null | sed -nE 's/.* go1\.([0-9]+).*/\1/p') || true
-if ((${go_minor:-0} < 26)); then
-    echo "skipped: etcd 3.7 needs Go 1.26 or later"
+if ((${go_minor:-0} < 27)); then
+    echo "skipped: these tests need Go 1.27 or later"
     exit 77
 fi
 cd "$(dirname "$0")"

@@ -28,13 +28,8 @@ def unit_of(file: Path) -> tuple[Path, str]:
 
 def check(files: list[Path], scratch: Path) -> Iterator[str]:
     """Yields the problems in the files and in the rest of their modules."""
-    minor = int(re.findall(r"go1\.(\d+)", subprocess.check_output(["go", "version"], text=True))[0])
-    if minor < 24:
-        yield f"Go 1.{minor} is too old. Install Go 1.24 or later, or add --skip go."
-        return
-    version = "v0.8.2" if minor >= 26 else "v0.6.1"  # each supports only recent releases of Go
     yield from problems(ROOT, "gofmt", "-d", *files)
-    yield from problems(scratch, "go", "install", f"honnef.co/go/tools/cmd/staticcheck@{version}", GOBIN=str(scratch))
+    yield from problems(scratch, "go", "install", "honnef.co/go/tools/cmd/staticcheck@v0.8.2", GOBIN=str(scratch))
     if not (scratch / "staticcheck").exists():
         return
     for module, code in sorted(set(map(unit_of, files))):

@@ -27,7 +27,7 @@ FILES = {  # name: (text, expected finding)
     "format.go": ("package main\n\nfunc  main() {}\n", "orig"),
     "vet.go": ('package main\n\nimport "fmt"\n\nfunc main() { fmt.Printf("%d", "") }\n', "of wrong type"),
     "unused.go": ("package main\n\nfunc main() {}\nfunc idle() {}\n", "U1000"),
-    "module/go.mod": ("module example\n\ngo 1.24\n", ""),
+    "module/go.mod": ("module example\n\ngo 1.27\n", ""),
     "module/broken.go": ("package main\n\nfunc main() { missing() }\n", "undefined: missing"),
     "valid.js": ("export const half = (number) => number / 2;\n", ""),
     "undefined.js": ("console.log(missing);\n", "no-undef"),

@@ -1,6 +1,6 @@
 module kvorum.invalid/kvorum.git/tests/etcd/clients/vitess
 
-go 1.26.8
+go 1.27.0
 
 require vitess.io/vitess v0.24.4
 
