@@ -24,6 +24,7 @@ struct TenantLoad {
   double sent_bytes = 0;
   double work = 0;
   int64_t watches = 0;
+  int64_t connections = 0;
 
   void Add(const v1::TenantTraffic& traffic) {
     calls += traffic.total().calls();
@@ -31,6 +32,7 @@ struct TenantLoad {
     sent_bytes += traffic.total().sent_bytes();
     work += traffic.total().work();
     watches += traffic.watches();
+    connections += traffic.connections();
   }
 };
 
@@ -57,7 +59,8 @@ class TenantLoads {
         .Real("receivedRate", load.received_bytes)
         .Real("sentRate", load.sent_bytes)
         .Real("workShare", all_work_ > 0 ? load.work / all_work_ : 0)
-        .Number("watchCount", load.watches);
+        .Number("watchCount", load.watches)
+        .Number("connectionCount", load.connections);
   }
 
  private:

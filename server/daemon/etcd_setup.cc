@@ -78,6 +78,7 @@ void AddEtcdMetrics(const etcd::EtcdListener::Numbers& numbers, MetricSnapshot& 
   add("kvorum_tenant_sent_bytes_total", &TenantActivity::sent_bytes);
   add("kvorum_tenant_work_total", &TenantActivity::work);
   add("kvorum_tenant_refusals_total", &TenantActivity::refusals);
+  add("kvorum_tenant_connections", &TenantActivity::connections);
   add("kvorum_tenant_watches", &TenantActivity::watches);
   add("kvorum_tenant_cancelled_watches_total", &TenantActivity::cancelled_watches);
   for (const TenantActivity& tenant : numbers.tenants) {

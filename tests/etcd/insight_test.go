@@ -83,13 +83,36 @@ func TestTopRanksTenantsByTheirCost(t *testing.T) {
 	}
 }
 
+func TestTopCountsOpenConnectionsOfEachTenant(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Size: 1})
+	first, second := addTenant(c, "first"), addTenant(c, "second")
+	awaitCount := func(tenant string, count int) {
+		cluster.Eventually(t, "the connections are counted", func() error {
+			if got := c.Members[0].AwaitMetrics().Sum("kvorum_tenant_connections", `tenant="`+tenant+`"`); got != float64(count) {
+				return fmt.Errorf("%s has %v, and not %d", tenant, got, count)
+			}
+			return nil
+		})
+	}
+	for _, client := range []*clientv3.Client{first, first, second} {
+		ok(client.Get(bounded(t), "key"))(t)
+	}
+	awaitCount("first", 1)
+	awaitCount("second", 1)
+	requireCtl(t, c, 0, `"connections": "1"`, "tenant", "top", "first", "-o=json")
+	cluster.Must(t, first.Close())
+	awaitCount("first", 0)
+	awaitCount("second", 1)
+}
+
 func TestTopAddsUpAllMembers(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{})
 	for _, member := range c.Members {
 		<-c.Client(clientv3.Config{Endpoints: cluster.URLs(member)}).Watch(bounded(t), "a/b", clientv3.WithCreatedNotify())
 	}
-	requireCtl(t, c, 0, `"watches": "3"`, "tenant", "top", "-o=json")
+	requireCtl(t, c, 0, `"watches": "3".*"connections": "[3-9]"`, "tenant", "top", "-o=json")
 	cluster.Eventually(t, "the details are shown", func() error {
 		ok(c.Client(clientv3.Config{}).Put(bounded(t), "a/b", "v"))(t)
 		if top := c.Ctl("tenant", "top", cluster.Tenant); !regexp.MustCompile(`(?s)\nUser:\S+ +100%.*\n127\.0\.0\.1 +100%.*\na/ `).MatchString(top) {

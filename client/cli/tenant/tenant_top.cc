@@ -77,6 +77,7 @@ Result<std::vector<v1::TenantTraffic>> CollectTraffic(const CommandContext& cont
         v1::TenantTraffic& sum = by_tenant[part.tenant()];
         sum.set_tenant(part.tenant());
         sum.set_watches(sum.watches() + part.watches());
+        sum.set_connections(sum.connections() + part.connections());
         AddRates(part.total(), *sum.mutable_total());
         AddRateList(part.users(), *sum.mutable_users());
         AddRateList(part.addresses(), *sum.mutable_addresses());
@@ -106,11 +107,12 @@ std::vector<std::string> RateCells(const std::string& name, const TrafficRates& 
 
 void PrintBusiestTenants(std::ostream& out, const std::vector<v1::TenantTraffic>& all,
                          double all_work) {
-  Table table({"TENANT", ">WORK", ">CALLS/S", ">RECEIVED/S", ">SENT/S", ">WATCHES", "TOP-USER",
-               "TOP-PREFIX"});
+  Table table({"TENANT", ">WORK", ">CALLS/S", ">RECEIVED/S", ">SENT/S", ">WATCHES", ">CONNECTIONS",
+               "TOP-USER", "TOP-PREFIX"});
   for (const v1::TenantTraffic& tenant : all) {
     std::vector<std::string> cells = RateCells(tenant.tenant(), tenant.total(), all_work);
     cells.push_back(CountText(tenant.watches()));
+    cells.push_back(CountText(tenant.connections()));
     for (const TrafficList* list : {&tenant.users(), &tenant.prefixes()}) {
       cells.push_back(list->empty() || list->Get(0).name().empty() ? "-" : list->Get(0).name());
     }

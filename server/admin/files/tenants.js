@@ -23,6 +23,7 @@ const TRAFFIC_COLUMNS = [
   ['Received', 'wide number', ({receivedRate}) => byteRate(receivedRate)],
   ['Sent', 'wide number', ({sentRate}) => byteRate(sentRate)],
   ['Watches', 'number', ({watchCount}) => digits(watchCount)],
+  ['Connections', 'wide number', ({connectionCount}) => digits(connectionCount)],
 ];
 const SIZE_COLUMNS = [
   ['Keys', 'number', ({keyCount}) => digits(keyCount)],

@@ -70,6 +70,8 @@ struct CallHead {
   bool requires_leader = false;  // the call has the header "hasleader"
   int32_t port = 0;              // the tenant's own port, without the offset; 0 for the main one
   bool has_own_issuer = false;   // the certificate is from the client CA of that port's tenant
+  // A pointer that the call's connection holds until it closes.
+  std::weak_ptr<std::shared_ptr<const void>> attachment = {};
 };
 
 // The response side of one call. Its functions never call the Call before they return.

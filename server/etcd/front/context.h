@@ -33,6 +33,10 @@ struct TenantCounters {
   tenants::LeaseId last_lease_id{0};  // that this member has chosen
   // When some of its revisions were first seen, oldest first.
   std::deque<std::pair<TimePoint, tenants::Revision>> revision_times;
+  // Each connection holds this pointer of the tenant that it has called last.
+  std::shared_ptr<const void> connection_mark = std::make_shared<char>();
+
+  int64_t connections() const { return connection_mark.use_count() - 1; }
 };
 
 // One tenant's calls that need more than a slice. See ScanCall.

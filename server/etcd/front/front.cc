@@ -81,6 +81,9 @@ std::shared_ptr<Call> StartCall(Context& context, CallFactory make, const CallHe
   if (tenant != nullptr) {
     TenantCounters& counters = context.counters[grant.tenant];
     ++(lease.ok() ? counters.calls : counters.refusals);
+    if (const auto attachment = head.attachment.lock()) {
+      *attachment = counters.connection_mark;
+    }
   }
   if (!lease.ok()) {
     sink.Finish(ToStatus(Error::kTooManyRequests));
@@ -242,7 +245,7 @@ std::vector<TenantActivity> Front::DescribeTenants() const {
     all.push_back(
         {name, counters.calls, counters.refusals, counters.watches, counters.cancelled_watches,
          times.empty() ? Duration() : now - times.front().first, counters.traffic.received_bytes,
-         counters.traffic.sent_bytes, counters.traffic.work});
+         counters.traffic.sent_bytes, counters.traffic.work, counters.connections()});
   }
   return all;
 }
@@ -259,8 +262,9 @@ v1::DescribeTrafficResponse Front::DescribeTraffic(
     v1::TenantTraffic traffic;
     traffic.set_tenant(name);
     traffic.set_watches(context_->counters[id].watches);
+    traffic.set_connections(context_->counters[id].connections());
     context_->traffic.Describe(now, id, max_details, traffic);
-    if (traffic.total().work() > 0 || traffic.watches() > 0) {
+    if (traffic.total().work() > 0 || traffic.watches() > 0 || traffic.connections() > 0) {
       *response.add_tenants() = std::move(traffic);
     }
   }

@@ -27,6 +27,7 @@ struct TenantActivity {
   int64_t received_bytes = 0;
   int64_t sent_bytes = 0;
   int64_t work = 0;
+  int64_t connections = 0;
 };
 
 // Implements etcd's semantics on the committed images and the results that the node passes to it.

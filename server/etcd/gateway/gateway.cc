@@ -39,7 +39,8 @@ CallHead HeadOf(const http::Request& request, Method method, bool is_json) {
       .address = request.peer().address,
       .requires_leader = request.Find(is_json ? "grpc-metadata-hasleader" : "hasleader") == "true",
       .port = request.peer().port,
-      .has_own_issuer = request.peer().has_own_issuer};
+      .has_own_issuer = request.peer().has_own_issuer,
+      .attachment = request.peer().attachment};
 }
 
 // Parses gRPC's form of a timeout, such as "300m". Returns zero for an empty text.

@@ -20,11 +20,15 @@ struct Header {
 };
 using Headers = std::span<const Header>;
 
+using Attachment = std::shared_ptr<const void>;
+
 struct Peer {
   std::string address;          // without the port
   std::string principal = {};   // of the client's certificate; empty if that names nobody
   int32_t port = 0;             // the label of the server's port
   bool has_own_issuer = false;  // the certificate is from that port's own CA
+  // The application can attach an object here, which the connection holds until it closes.
+  std::shared_ptr<Attachment> attachment = std::make_shared<Attachment>();
 };
 
 // The head of a request. It is valid only during Handler::Open.
