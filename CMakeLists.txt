@@ -1,11 +1,17 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(kvorum VERSION 0.7.0 LANGUAGES C CXX)
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+
+if((CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16) OR
+   (CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 22))
+  message(FATAL_ERROR "Kvorum needs GCC 16 or Clang 22, but ${CMAKE_CXX_COMPILER} is version "
+                      "${CMAKE_CXX_COMPILER_VERSION}. deploy/conda.sh provides GCC: see docs/operations/install.md.")
+endif()
 
 # Inside another project (FetchContent, add_subdirectory) only the client library is built, with that
 # project's choice of tools and warnings.
@@ -92,13 +98,12 @@ if(PROJECT_IS_TOP_LEVEL)
   include(deploy/cmake/precompiled_headers.cmake)
 endif()
 
-if(PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  # Clang reports deprecated calls inside libstdc++ 12, and cannot evaluate the format strings that fmt 10 uses
-  # for times. The build with GCC checks both in Kvorum's own code.
-  add_compile_options(-Wno-deprecated-declarations)
-  if(fmt_VERSION VERSION_LESS 11)
-    add_compile_definitions(FMT_CONSTEVAL=)
-  endif()
+if(absl_VERSION VERSION_LESS 20250127)
+  add_compile_options(-Wno-cpp)  # Debian's Abseil includes <ciso646>, which libstdc++ answers with #warning
+endif()
+if(PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND fmt_VERSION VERSION_LESS 11)
+  # Clang cannot evaluate the format strings that fmt 10 uses for times. The build with GCC checks them.
+  add_compile_definitions(FMT_CONSTEVAL=)
 endif()
 
 # Flags for code we wrote; generated code is compiled without them. Designated initializers leave

@@ -8,7 +8,7 @@ kvorum_library(kvorum_client SOURCES ${sources} DEPS kvorum_certificates kvorum_
 target_include_directories(kvorum_client PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 kvorum_position_independent(kvorum_client kvorum_certificates)
 add_library(Kvorum::client ALIAS kvorum_client)
-target_compile_features(kvorum_client INTERFACE cxx_std_20)
+target_compile_features(kvorum_client INTERFACE cxx_std_23)
 if(NOT KVORUM_INSTALL)
   return()
 endif()

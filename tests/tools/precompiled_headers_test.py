@@ -10,7 +10,7 @@ from pathlib import Path
 MODULE = Path(__file__).resolve().parents[2] / "deploy/cmake/precompiled_headers.cmake"
 CLANG = shutil.which("clang++-22") or shutil.which("clang++")
 PROJECT = f"""
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(example CXX)
 foreach(library kvorum_protos kvorum_flags fmt::fmt absl::statusor)
   add_library(${{library}} INTERFACE IMPORTED)

@@ -33,7 +33,7 @@ class RunCtestTest(unittest.TestCase):
         (self.folder / "expected_skips.txt").write_text(skips)
 
     def project(self, cmake="", **scripts):
-        lines = ["cmake_minimum_required(VERSION 3.25)", "project(tiny NONE)", "enable_testing()"]
+        lines = ["cmake_minimum_required(VERSION 4.4)", "project(tiny NONE)", "enable_testing()"]
         for name, script in scripts.items():
             (self.folder / name).write_text(script)
             lines += [f"add_test(NAME {name} COMMAND sh {self.folder / name})",

@@ -27,7 +27,7 @@ FILES = {
         "buildPresets": [{"name": "quick", "configurePreset": "quick"}],
         "testPresets": [{"name": "quick", "configurePreset": "quick"}]}),
     "CMakeLists.txt": """
-        cmake_minimum_required(VERSION 3.25)
+        cmake_minimum_required(VERSION 4.4)
         project(small NONE)
         enable_testing()
         set(bin ${CMAKE_BINARY_DIR}/bin)

@@ -18,7 +18,7 @@ git -C kvorum -c user.name=test -c user.email=test@localhost commit -q -m client
 
 cp "$root"/tests/unit/client/consumer/main.cc app/main.cc
 cat >app/CMakeLists.txt <<EOF
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(app CXX)
 foreach(package RocksDB spdlog CLI11 prometheus-cpp tomlplusplus GTest benchmark Java)
   set(CMAKE_DISABLE_FIND_PACKAGE_\${package} ON)

@@ -1,6 +1,6 @@
 # An external project that does not use Kvorum's source tree. RELEASED_DIR has programs that were
 # written against earlier releases, with one folder per release.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(consumer LANGUAGES CXX)
 find_package(Kvorum REQUIRED)
 add_executable(consumer main.cc)
