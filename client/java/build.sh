@@ -17,7 +17,7 @@ fi
 # For a process this short, the optimising compiler and a concurrent collector cost more than they save.
 export MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS-}"
 cd "$here"
-grpc=1.41.3 protobuf=3.21.12
+grpc=1.41.3 protobuf=3.21.12 vavr=0.10.3
 # Each Debian release has one version of a plugin, and aliases with lower numbers.
 plugins=()
 for name in antrun compiler install jar resources surefire; do
@@ -27,9 +27,11 @@ done
 # Debian's runtime rejects the code of a newer protoc, which may come first on the PATH.
 mvn --batch-mode --quiet --settings "$here/debian-settings.xml" -Doutput="$output" \
     -Dmaven.repo.local="$output/repository" -Dgrpc.version=$grpc -Dprotobuf.version=$protobuf \
-    -Dgrpc.transport=grpc-netty -Dnetty.prefix= -Dprotoc=/usr/bin/protoc "${plugins[@]}" "${@:2}" install
+    -Dvavr.version=$vavr -Dgrpc.transport=grpc-netty -Dnetty.prefix= -Dprotoc=/usr/bin/protoc \
+    "${plugins[@]}" "${@:2}" install
 # Maven installs pom.xml unchanged, but projects that use this repository need Debian's versions.
 sed -i -e "s|<grpc.version>[^<]*|<grpc.version>$grpc|" \
     -e "s|<protobuf.version>[^<]*|<protobuf.version>$protobuf|" \
+    -e "s|<vavr.version>[^<]*|<vavr.version>$vavr|" \
     -e "s|<grpc.transport>[^<]*|<grpc.transport>grpc-netty|" \
     "$output"/repository/kvorum/kvorum-client/*/*.pom

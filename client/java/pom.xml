@@ -10,22 +10,24 @@
     <license><name>Apache-2.0</name><url>https://www.apache.org/licenses/LICENSE-2.0.txt</url></license>
   </licenses>
 
-  <!-- build.sh overrides these versions with Debian's. protobuf is the one that gRPC uses. -->
+  <!-- build.sh overrides these versions with Debian's. -->
   <properties>
     <grpc.version>1.86.0</grpc.version>
-    <protobuf.version>3.25.9</protobuf.version>
+    <protobuf.version>4.37.1</protobuf.version>
+    <vavr.version>1.1.0</vavr.version>
     <!-- The private copy of Netty cannot conflict with the application's. -->
     <grpc.transport>grpc-netty-shaded</grpc.transport>
     <netty.prefix>io.grpc.netty.shaded.</netty.prefix>
-    <antrun.plugin.version>3.1.0</antrun.plugin.version>
-    <compiler.plugin.version>3.10.1</compiler.plugin.version>
-    <install.plugin.version>3.1.0</install.plugin.version>
-    <jar.plugin.version>3.3.0</jar.plugin.version>
-    <resources.plugin.version>3.3.0</resources.plugin.version>
+    <antrun.plugin.version>3.2.0</antrun.plugin.version>
+    <compiler.plugin.version>3.16.0</compiler.plugin.version>
+    <install.plugin.version>3.2.0</install.plugin.version>
+    <jar.plugin.version>3.5.1</jar.plugin.version>
+    <resources.plugin.version>3.5.0</resources.plugin.version>
     <protoc.grpc>/usr/bin/grpc_java_plugin</protoc.grpc>
     <protoc.include>.</protoc.include>
     <protos>${project.basedir}/../../protos</protos>
     <output>${project.basedir}/../../build/java</output>
+    <!-- The provider for Pulsar embeds these classes, and Pulsar 4 runs on Java 17 and 21. -->
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
@@ -54,7 +56,7 @@
     <dependency>
       <groupId>io.vavr</groupId>
       <artifactId>vavr</artifactId>
-      <version>0.10.3</version>
+      <version>${vavr.version}</version>
     </dependency>
   </dependencies>
 
@@ -188,7 +190,7 @@
           <plugin>
             <groupId>org.codehaus.mojo</groupId>
             <artifactId>build-helper-maven-plugin</artifactId>
-            <version>3.6.0</version>
+            <version>3.9.1</version>
             <executions>
               <execution>
                 <goals><goal>add-source</goal></goals>
@@ -200,7 +202,7 @@
           </plugin>
           <plugin>
             <artifactId>maven-source-plugin</artifactId>
-            <version>3.3.1</version>
+            <version>3.5.0</version>
             <configuration><excludes><exclude>*.built</exclude></excludes></configuration>
             <executions><execution><goals><goal>jar-no-fork</goal></goals></execution></executions>
           </plugin>
@@ -251,7 +253,7 @@
           </plugin>
           <plugin>
             <artifactId>maven-dependency-plugin</artifactId>
-            <version>3.8.1</version>
+            <version>3.11.0</version>
             <configuration><outputDirectory>${output}/tools</outputDirectory></configuration>
             <executions>
               <execution>

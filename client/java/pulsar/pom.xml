@@ -15,6 +15,7 @@
     <!-- The jar also works with other releases. See src/stubs. -->
     <pulsar.version>4.2.4</pulsar.version>
     <output>${project.basedir}/../../../build/java</output>
+    <!-- Pulsar 4 runs on Java 17 and 21. -->
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
@@ -66,7 +67,7 @@
     <plugins>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.10.1</version>
+        <version>3.16.0</version>
         <configuration>
           <compileSourceRoots>
             <root>${project.build.sourceDirectory}</root>
@@ -79,11 +80,11 @@
       </plugin>
       <plugin>
         <artifactId>maven-resources-plugin</artifactId>
-        <version>3.3.0</version>
+        <version>3.5.0</version>
       </plugin>
       <plugin>
         <artifactId>maven-jar-plugin</artifactId>
-        <version>3.3.0</version>
+        <version>3.5.1</version>
         <!-- Otherwise a second build would shade the shaded jar. -->
         <configuration>
           <forceCreation>true</forceCreation>
@@ -93,7 +94,7 @@
       <!-- The jar has private copies of the client's libraries, because Pulsar has other versions. -->
       <plugin>
         <artifactId>maven-shade-plugin</artifactId>
-        <version>3.6.0</version>
+        <version>3.6.2</version>
         <executions>
           <execution>
             <goals><goal>shade</goal></goals>
