@@ -5,8 +5,6 @@ DIR/bin has the stripped programs, DIR/lib/kvorum their shared libraries, and DI
 must come from a conda environment or from Debian packages. The release archive and the image both use this directory.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Installs the packages that Kvorum needs on Debian 12 or 13, with apt.
+# Installs the packages that Kvorum needs on Debian 12 or 13, with apt. The compilers and interpreters of
+# docs/operations/install.md must be there already. The options for tests also create build/python.
 #   deploy/install-deps.sh            to build and run
 #   deploy/install-deps.sh --core     also what tests/run.sh uses by default
 #   deploy/install-deps.sh --test     also what all tests and benchmarks use
@@ -7,7 +8,6 @@
 #   deploy/install-deps.sh --clang    only the compiler that the quick preset prefers
 #   deploy/install-deps.sh --arm64    also the cross compiler and the emulator of tests/arm64/run.sh
 #   deploy/install-deps.sh --java     only what builds and runs the Java client
-#   deploy/install-deps.sh --kafka    only what fetches and runs Apache Kafka
 #   deploy/install-deps.sh --etcd     only etcdctl
 #   deploy/install-deps.sh --runtime  only the libraries that a build with Debian's packages links
 # Does nothing if everything is installed. In an active conda environment that was created from
@@ -31,7 +31,7 @@ if [[ $system == "debian 13" ]]; then
     )
 fi
 build=(
-    g++ cmake ninja-build ccache lld pkg-config git python3 python3-venv dpkg-dev patchelf
+    ninja-build ccache lld pkg-config git dpkg-dev patchelf libc6-dev
     libgrpc++-dev protobuf-compiler-grpc libprotobuf-dev protobuf-compiler
     libabsl-dev librocksdb-dev libspdlog-dev libfmt-dev libcli11-dev prometheus-cpp-dev libxxhash-dev
     libjemalloc-dev libtomlplusplus-dev libssl-dev nlohmann-json3-dev libsimdjson-dev
@@ -44,24 +44,18 @@ if [[ -e ${CONDA_PREFIX:-/nonexistent}/include/grpcpp/grpcpp.h && -e $CONDA_PREF
 fi
 # libgrpc-java does not depend on the libraries that it needs.
 java=(
-    default-jdk-headless maven libmaven-{antrun,compiler,install,jar,resources}-plugin-java
+    libmaven-{antrun,compiler,install,jar,resources}-plugin-java
     libsurefire-java protobuf-compiler libprotobuf-dev protobuf-compiler-grpc-java-plugin
     libgrpc-java libprotobuf-java libnetty-java libperfmark-java libgoogle-gson-java
     libgoogle-common-protos-java libanimal-sniffer-java libvavr0-java
 )
-core=(openssl curl iproute2 procps strace python3-grpcio python3-protobuf)
+core=(openssl curl iproute2 procps strace)
 testing=(
-    "${core[@]}" "${java[@]}" junit4 zsh fish zookeeper mypy python3-typeshed
-    python3-pip python3-setuptools python3-wheel
-    etcd-server etcd-client e2fsprogs xfsprogs prometheus lintian python3-yaml nftables socat
+    "${core[@]}" "${java[@]}" junit4 zsh fish zookeeper
+    etcd-server etcd-client e2fsprogs xfsprogs prometheus lintian nftables socat
     valgrind chromium debootstrap nginx haproxy
 )
-linters=(clang libclang-rt-dev llvm shellcheck flake8 checkstyle)
-[[ $system == "debian "1[23] ]] && linters+=(clang-{format,tidy}-22) || linters+=(clang-{format,tidy})
-# For buf, the page's test and the broker in Node.js. Debian's would displace one from elsewhere.
-command -v npm >/dev/null || testing+=(npm)
-# Debian 12's version builds the broker in Go, but is too old for the Go client.
-command -v go >/dev/null || testing+=(golang-go)
+linters=(clang{,-format,-tidy}-22 libclang-rt-22-dev llvm-22 shellcheck checkstyle)
 
 case "${1:-}" in
     "") wanted=("${build[@]}") ;;
@@ -71,13 +65,16 @@ case "${1:-}" in
     --clang) wanted=(clang-22) ;;
     --arm64) wanted=("${build[@]}" clang-22 qemu-user) ;;
     --java) wanted=("${java[@]}") ;;
-    --kafka) wanted=(default-jre-headless maven) ;;
     --etcd) wanted=(etcd-client) ;;
     --runtime) wanted=("${runtime[@]}") ;;
     *)
-        echo "usage: $0 [--core | --test | --lint | --clang | --arm64 | --java | --kafka | --etcd | --runtime]" >&2
+        echo "usage: $0 [--core | --test | --lint | --clang | --arm64 | --java | --etcd | --runtime]" >&2
         exit 2
         ;;
+esac
+
+case "${1:-}" in
+    --core | --test | --lint) "$(dirname "$0")/../tests/tools/python_environment.sh" ;;
 esac
 
 missing=()
@@ -91,10 +88,8 @@ if ((${#missing[@]} == 0)); then
 fi
 
 if [[ $system != debian\ 1[23] ]]; then
-    if [[ ${1-} == --kafka ]] && command -v java >/dev/null && { [[ -n ${KAFKA_HOME-} ]] || command -v mvn >/dev/null; }; then
-        exit 0
-    elif [[ ${1-} == --kafka || ${1-} == --java ]]; then
-        echo "install-deps: install a JDK, version 17 or later, and Maven." >&2
+    if [[ ${1-} == --java ]]; then
+        echo "install-deps: this system lacks Debian's Java libraries. Use: mvn -f client/java install" >&2
         exit 1
     elif [[ ${1-} == --etcd ]]; then
         echo "install-deps: install etcdctl from your system's packages." >&2

@@ -105,7 +105,7 @@ for program in "${programs[@]}"; do
     [[ -z $bin || -x $bin/$program ]] || fail "$bin has no $program; install it there, or omit --bin-dir to build it"
 done
 if ((kafka)); then
-    deploy/install-deps.sh --kafka
+    command -v java >/dev/null || fail "Kafka needs Java. Install a JDK, version 25."
     exec {download}< <(deploy/kafka/fetch.sh) # runs during the build
 fi
 if [[ -z $bin ]]; then

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A small broker that registers, follows and acknowledges metadata, and shuts down gracefully."""
 import argparse
 import os
@@ -9,7 +9,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "python"))  # ru
 try:
     import kvorum
 except ImportError as error:
-    print(f"python3-grpcio, python3-protobuf and protobuf-compiler are needed: {error}", file=sys.stderr)
+    print(f"grpcio and grpcio-tools are needed: {error}", file=sys.stderr)
     sys.exit(77)
 
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Replicated counters, one for each partition of the topic "counters". POST /PARTITION to its leader increments one.
 
 The counters are in memory, so they last as long as an in-sync replica does. A real service would replicate a log.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A sharded HTTP service that counts visits. POST /KEY adds a visit, and GET /KEY returns their number.
 
 Each node keeps the counters of its shards in memory, and redirects requests for other keys to their owner. It saves a

@@ -36,4 +36,4 @@ def find_version() -> str:
     return str(re.findall(pattern, (TOP / name).read_text(encoding="utf-8"))[0])
 
 
-setup(version=find_version(), license="Apache-2.0", cmdclass={"build_py": BuildWithSchema, "sdist": ArchiveWithSchema})
+setup(version=find_version(), cmdclass={"build_py": BuildWithSchema, "sdist": ArchiveWithSchema})

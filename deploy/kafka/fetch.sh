@@ -38,7 +38,7 @@ fail() {
 
 # The directory libs appears only when it is complete.
 download() {
-    command -v mvn >/dev/null || fail "Maven is not installed. Run deploy/install-deps.sh --kafka."
+    command -v mvn >/dev/null || fail "Maven is not installed. Install Maven 3.10, or set KAFKA_HOME."
     echo "Fetching Kafka $version with Maven ..." >&2
     rm -rf "$home/libs.partial"
     if ! mvn --batch-mode --quiet --file "$here/pom.xml" "-Dkafka.version=$version" \

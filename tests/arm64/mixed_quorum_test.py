@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs a quorum of native and emulated arm64 controllers. run.sh calls it.
 
 Each architecture leads, is killed, and recovers a data directory that the other one wrote.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures how much 1,000 topic policies slow down the creation of topics.
 
 Each set of policies has its own three controllers, and the clusters take turns with every request. One policy of each

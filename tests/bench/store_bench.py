@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures what a large store and idle watches cost, on one controller and on one etcd member.
 
 load: memory, disk writes, CPU time and the restart, for entries of 256 bytes.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Lets many gRPC subscribers load a snapshot from the leader at once, and then resume far behind, during writes.
 
 It fails if a stream ends or the leader changes. The times do not affect the exit code.

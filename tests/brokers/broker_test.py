@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that an example broker from client/examples, in any language, behaves as their README describes.
 
 Usage: broker_test.py BIN_DIR COMMAND...     the broker's flags are appended to COMMAND

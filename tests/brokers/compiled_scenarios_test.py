@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs scenarios.txt with the C++ or the Go client.
 
 PROGRAM, in BIN_DIR, executes the steps of a client, and the Python runner controls the cluster.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs the examples in the clients' pages, and compares the pages' tables with the server's source.
 
 A line of a Python example says what it writes in a comment: `# prints True`.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Coroutines that the Python client's callbacks return, and waits that are cancelled.
 
 Usage: python_callbacks_test.py BIN_DIR

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the Python client's calls against real controllers."""
 import asyncio
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Cancellation, fork, close and garbage collection in the Python client, and the parts of its simple API that
 scenarios.txt cannot express.
 
@@ -16,7 +16,6 @@ from pathlib import Path
 
 from from_clone import BIN, kvorum, v1
 from harness import CALL_TIMEOUT_S, Quorum, run, wait_for
-from harness.grpc_fork import FORK_HANGS
 
 # Runs in a new process, because this one has clients of other tests.
 FORKING = """
@@ -136,7 +135,6 @@ class LifecycleTest(unittest.TestCase):
         self.assertIsInstance(logs.records[0].exc_info[1], KeyError)
         self.assertFalse(self.sessions())
 
-    @unittest.skipIf(FORK_HANGS, "this gRPC hangs in fork while a channel is open")
     def test_inherited_objects_raise_after_a_fork_and_release_nothing(self):
         self.assertEqual(self.run_forking("""
 with kvorum.Client(sys.argv[1]) as client, kvorum.Cache(client) as cache, kvorum.Lock(client, "lock") as lock:

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the Python client's metadata cache and broker against a real controller."""
 import asyncio
 import contextlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Installs the Python client with pip offline, and uses it without its sources or protoc.
 
 Usage: python_package_test.py BIN_DIR
@@ -6,6 +6,7 @@ Usage: python_package_test.py BIN_DIR
 import re
 import shutil
 import sys
+import sysconfig
 import unittest
 from pathlib import Path
 
@@ -34,7 +35,9 @@ class PackageTest(unittest.TestCase):
         for part in ("client/python", "protos"):
             shutil.copytree(TOP / part, self.clone / part, ignore=shutil.ignore_patterns("build", "__pycache__"))
         shutil.copy(TOP / "CMakeLists.txt", self.clone)
-        run(sys.executable, "-m", "venv", "--system-site-packages", "--without-pip", self.folder / "venv")
+        run(sys.executable, "-m", "venv", "--without-pip", self.folder / "venv")
+        packages, = self.folder.glob("venv/lib/*/site-packages")
+        (packages / "tests.pth").write_text(sysconfig.get_path("purelib"), encoding="utf-8")  # for pip and grpcio
         self.python = self.folder / "venv/bin/python"
 
     def pip(self, command, *arguments):

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Installs the Python client with pip and without a system protoc, on the newest and the oldest dependencies.
 
 Usage: python_pypi_test.py BIN_DIR WORK_DIR     WORK_DIR keeps pip's cache between runs
@@ -20,8 +20,6 @@ BIN, WORK = (Path(sys.argv.pop(1)).resolve() for _ in range(2))
 PIP_OPTIONS = ["--quiet", "--cache-dir", WORK]
 DEPENDENCIES = re.findall(r"^dependencies = (.*)", (TOP / "client/python/pyproject.toml").read_text(), re.MULTILINE)[0]
 MINIMUM = dict(re.findall(r'"(\w+)>=([\d.]+)"', DEPENDENCIES))
-# The oldest grpcio that has wheels, by minor version of Python 3.
-FIRST_WHEEL = {12: "1.59.0", 13: "1.66.2", 14: "1.75.1"}
 # These depend on how gRPC handles threads, fork and failed connections.
 SENSITIVE_TESTS = {
     "python_client_test.py": ["-k", "connect_timeout"],
@@ -94,9 +92,8 @@ class PypiTest(unittest.TestCase):
     def test_from_a_wheel_of_the_newest_protoc_on_the_oldest_dependencies(self):
         self.assertCountEqual(MINIMUM, ["grpcio", "protobuf"])
         self.pip("wheel", "--no-deps", "--wheel-dir", self.folder, self.clone / "client/python")
-        oldest = MINIMUM | {"grpcio": FIRST_WHEEL.get(sys.version_info.minor, MINIMUM["grpcio"])}
         self.pip("install", "--only-binary=:all:", *self.folder.glob("kvorum-*.whl"),
-                 *(f"{name}=={version}" for name, version in oldest.items()))
+                 *(f"{name}=={version}" for name, version in MINIMUM.items()))
         self.assert_works()
 
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs scenarios.txt, which describes its own format, with the Python client.
 
 Usage: python_scenarios_test.py BIN_DIR [ScenarioTest.test_NAME...]

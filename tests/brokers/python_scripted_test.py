@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the Python client against a scripted gRPC server, for responses that a real controller cannot give on demand.
 """
 import threading

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The Python client's environment variables and test fixture. Usage: python_setup_test.py BIN_DIR"""
 import importlib
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Rejects gRPC status codes in the client libraries, outside each library's classifier and error type.
 
 Other files may name a code only as the first argument of a new error, so they cannot base a decision on it.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks one client library against conditions.txt. Usage: conditions_test.py BIN_DIR cpp|python|java|go
 
 It uses the drivers of failures_test.py. They recognize a condition by the underscore in its name, run it once with a

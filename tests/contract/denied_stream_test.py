@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Only a controller that is in sync denies a stream, and a denial ends it. Usage: denied_stream_test.py BIN_DIR"""
 import sys
 import unittest

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs operations of the Python library for failures_test.py, which describes the protocol."""
 import contextlib
 import math

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks one client library against failures.txt. Usage: failures_test.py BIN_DIR cpp|python|java|go
 
 The library's driver reads lines of the form "OPERATION ENDPOINTS SECONDS", and runs each on its own thread with a new

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs a three-node cluster from the release archive in a bare Debian 13 root, in plaintext and with TLS.
 
 A controller and kvorumctl also load each kind of Kafka's key stores, because the archive has no OpenSSL modules.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks deploy/bundle.py with the programs of this build, and the errors of the scripts around it.
 
 Usage: bundle_test.py BIN_DIR BundleTest {OptimizedTest | UnoptimizedTest}

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks the peers of port 7400, and the chart's checks of the live cluster. It needs only Helm."""
 import json
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs the chart's Jobs and its stop hook against real controllers, with the files that Kubernetes would mount.
 
 Usage: chart_jobs_test.py BIN_DIR

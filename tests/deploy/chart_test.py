@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that the chart follows Helm's conventions, and keeps the meaning of released values. It needs only Helm.
 
 kubernetes_test.py checks the fields of the rendered objects.

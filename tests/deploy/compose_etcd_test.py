@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Follows the header of deploy/compose.etcd.yaml, in the network namespaces of compose_test.py.
 
 Usage: compose_etcd_test.py BIN_DIR

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that deploy/compose.yaml forms a cluster of three, and that the host can write whichever node leads.
 
 Usage: compose_test.py BIN_DIR [--containers]

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Moves a cluster's data directories from a build with Debian's RocksDB to one with conda-forge's, and back.
 
 Each build writes entries, snapshots and compacted table files, and must read everything that the other one wrote.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Breaks real clusters, and checks that `kvorumctl status`, the web UI's JSON and the metrics agree on their health.
 
 Usage: health_test.py BIN_DIR [TEST...]. The test with a full disk is skipped if it cannot mount a tmpfs.

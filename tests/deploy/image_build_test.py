@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks how the image is built, without building it, because that compiles Kvorum."""
 
 import re

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks the chart and the examples' manifests without a cluster. The types of npm's kubernetes-models
 find misspelt fields, wrong values and wrong kinds.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks the files of the image layer, without building an image. tests/kafka/launcher_test.py runs its launcher."""
 import shutil
 import subprocess

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs the tests and examples of client/go against a cluster with TLS. Usage: library_test.py BIN_DIR"""
 import os
 import sys

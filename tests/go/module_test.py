@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Installs the Go client from a git URL with the manual's commands, and serves shards. Usage: module_test.py BIN_DIR"""
 import os
 import re

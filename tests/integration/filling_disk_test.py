@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs controllers and backups on small volumes that fill up. It needs root.
 
 Usage: filling_disk_test.py BIN_DIR [unittest arguments]

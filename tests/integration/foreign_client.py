@@ -1,9 +1,9 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A client without a file of Kvorum's: it asks the server for its schema (gRPC server reflection),
 builds the messages from the answer, and then lives the life of a broker and its operator.
 
 Usage: foreign_client.py LEADER_ENDPOINT FOLLOWER_ENDPOINT
-Exit code 77: Debian's python3-grpcio or python3-protobuf is missing.
+Exit code 77: grpcio or protobuf is missing.
 """
 
 import os
@@ -14,7 +14,7 @@ try:
     import grpc
     from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
 except ImportError as error:
-    print(f"python3-grpcio and python3-protobuf are needed: {error}")
+    print(f"grpcio and protobuf are needed: {error}")
     sys.exit(77)
 
 TIMEOUT_S = 10
@@ -59,10 +59,9 @@ class Schema:
         self.pool = descriptor_pool.DescriptorPool()
         for file in files:
             self.pool.Add(file)
-        self.factory = message_factory.MessageFactory(self.pool)
 
     def type(self, name):
-        return self.factory.GetPrototype(self.pool.FindMessageTypeByName(name))
+        return message_factory.GetMessageClass(self.pool.FindMessageTypeByName(name))
 
     def add_all(self, files):
         """Adds files in an order that has each behind what it imports."""
@@ -112,8 +111,8 @@ class Client:
     def method(self, name):
         service, method = name.split("/")
         descriptor = self.schema.pool.FindServiceByName(service).FindMethodByName(method)
-        return (self.schema.factory.GetPrototype(descriptor.input_type),
-                self.schema.factory.GetPrototype(descriptor.output_type))
+        return (message_factory.GetMessageClass(descriptor.input_type),
+                message_factory.GetMessageClass(descriptor.output_type))
 
     def call(self, name, **fields):
         request_type, response_type = self.method(name)

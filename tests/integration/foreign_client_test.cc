@@ -17,7 +17,7 @@ TEST(ForeignClientTest, APythonClientLearnsEverythingByReflection) {
   const int leader = cluster.WaitForLeader();
   ASSERT_GE(leader, 0);
   const CommandResult result =
-      RunCommand({"/usr/bin/python3", SourcePath("tests/integration/foreign_client.py"),
+      RunCommand({"python3", SourcePath("tests/integration/foreign_client.py"),
                   cluster.endpoint(leader), cluster.endpoint((leader + 1) % cluster.size())});
   if (result.exit_code == kGrpcioIsMissing) {
     GTEST_SKIP() << result.output;

@@ -219,7 +219,7 @@ TEST(PropagationTest, ABrokerInPythonIsWaitedForAcrossADeathOfTheLeader) {
   cluster.StartAll();
   ASSERT_GE(cluster.WaitForLeader(), 0);
   const std::string log = cluster.path() + "/broker.py.log";
-  Process broker({"/usr/bin/python3", SourcePath("client/examples/broker.py"), "--id", "9",
+  Process broker({"python3", SourcePath("client/examples/broker.py"), "--id", "9",
                   "--endpoints", cluster.endpoints(), "--until", "end"},
                  log);
   const auto client = cluster.MakeClient();
@@ -252,7 +252,7 @@ TEST(PropagationTest, ABrokerInPythonTakesOverAtOnceFromOneThatWasKilled) {
   ASSERT_GE(cluster.WaitForLeader(), 0);
   const auto client = cluster.MakeClient();
   const std::string log = cluster.path() + "/broker.py.log";
-  const std::vector<std::string> command = {"/usr/bin/python3",
+  const std::vector<std::string> command = {"python3",
                                             SourcePath("client/examples/broker.py"),
                                             "--id",
                                             "9",

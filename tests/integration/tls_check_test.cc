@@ -73,8 +73,8 @@ TEST_F(TlsCheckTest, ABrokerInPythonIsWhomItsCertificateNames) {
   const std::string own = cluster_.authority().Give("broker-9");
   const std::string log = cluster_.path() + "/broker.py.log";
   const auto start_as = [&](const std::string& id) {
-    return Process({"/usr/bin/python3", SourcePath("client/examples/broker.py"), "--id", id,
-                    "--endpoints", cluster_.endpoints(), "--tls-directory", own, "--until", "end"},
+    return Process({"python3", SourcePath("client/examples/broker.py"), "--id", id, "--endpoints",
+                    cluster_.endpoints(), "--tls-directory", own, "--until", "end"},
                    log);
   };
   const auto client = cluster_.MakeClient();

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """One user fills a shared resource. The others are still served, and the resource is released afterwards."""
 import threading
 import unittest

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Careless clients. Usage: noise.py BIN_DIR NAME CERTIFICATES ADDRESS SCALE
 
 Each client is a generator that yields once it is at full strength, and then continues until it is killed.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs all careless clients at once against three secured controllers with a 2 GiB cap on their address space.
 
 No controller may exit, the leader must keep its epoch, a broker must start, and a quiet user's writes, watch and page

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Builds the Java client from Maven Central alone, and uses it from a project outside the checkout.
 
 Usage: central_test.py BIN_DIR WORK_DIR     WORK_DIR keeps the Maven repository between runs

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the admission rules of `kvorumd kafka check` and `start`. random_admission_test.py compares them with KRaft.
 
 Usage: admission_rules_test.py BIN_DIR [unittest arguments]

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Gives the same clients to two KRaft controllers and then to Kvorum, which starts from the same files.
 
 Both must admit and refuse the same clients, and gRPC must allow none of them more than Kafka's protocol does.

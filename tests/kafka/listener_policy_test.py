@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Replaces the CA of three controllers and forwards calls between them, with each kind of settings file.
 
 Usage: listener_policy_test.py BIN_DIR [unittest arguments]

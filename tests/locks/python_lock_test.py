@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Sessions, locks, elections and filters of entries in the Python client, with real controllers."""
 import asyncio
 import signal

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs the examples of the etcd guide, and moves a program's keys from etcd into a tenant and back by the runbooks.
 
 Usage: etcd_pages_test.py BIN_DIR

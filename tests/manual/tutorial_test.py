@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs the blocks of the tutorial or of another page in one shell, on free ports.
 
 Usage: tutorial_test.py BIN_DIR [PAGE]

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A node of the topic "shards" that keeps counting load on its partitions. Usage: loaded_node.py NAME ENDPOINTS"""
 import os
 import sys

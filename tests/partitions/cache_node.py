@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """One node of the cache in deploy_bench.py. Usage: cache_node.py VARIANT ADDRESS ENDPOINTS FOLDER WITNESS RACK
 
 A datagram lists shards, one in each byte. The node increments the counters of those that it serves, and returns their

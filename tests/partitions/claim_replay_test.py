@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Replays the simulator's transcripts of claims on one client library, and then on a copy that lacks a safety rule.
 
 Usage: claim_replay_test.py BIN_DIR write|python|java|go     "write" creates the transcripts for the others

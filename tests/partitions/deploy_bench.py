@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures what a client of a sharded cache sees while its nodes are scaled, replaced and killed.
 
 Run it with client/python in PYTHONPATH. The cache has 60 shards on four nodes, and three controllers. A load takes 2 s

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Exclusive shards on etcd's JSON gateway, for the benchmarks. As a program, it is a driver for fleet.py.
 
 Members and claims are keys with the node's lease. A watch on both triggers each hand-over.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures how long partitions have no owner, with three nodes, three controllers and the default timeouts.
 
 A lost machine is a frozen node behind a cut relay, which hides it from early fencing. etcd takes part if installed.

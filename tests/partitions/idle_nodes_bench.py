@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures what idle ephemeral nodes cost three controllers with the default settings.
 
 One process runs all nodes with the Go library, each with its own connections and ten partitions. After the

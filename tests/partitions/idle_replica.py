@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs a ReplicatedNode that only prints the topic of each partition that it gains.
 
 Usage: idle_replica.py ID HOST ENDPOINTS

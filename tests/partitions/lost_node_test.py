@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs ReplicatedNodes on separate machines, and checks which failures cause an early fencing. It needs root."""
 import argparse
 import itertools

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs the Python library's nodes for fleet.py, which describes the protocol."""
 import ctypes
 import functools

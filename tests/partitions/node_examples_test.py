@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs the node examples of C++ and Java, and the replicated service. Usage: node_examples_test.py BIN_DIR"""
 import sys
 import unittest

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Kills, pauses and cuts off nodes of all languages, and controllers, while their partitions move.
 
 No shard may have two owners, tokens must rise, no acknowledged increment may be lost, and all must work in the end.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A Python node stops on a signal, whichever thread receives it. Usage: node_signal_test.py BIN_DIR"""
 import importlib
 import signal

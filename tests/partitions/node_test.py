@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Scenarios that the nodes and the router of every client library must pass.
 
 Usage: node_test.py BIN_DIR cpp|python|java|go

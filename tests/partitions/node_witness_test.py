@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Scenarios with witnesses, standbys, loads and capacities, which the node of every client library must pass.
 
 Usage: node_witness_test.py BIN_DIR cpp|python|java|go
@@ -13,7 +13,6 @@ from pathlib import Path
 
 from fleet import Member, start_witness
 from harness import Quorum
-from harness.grpc_fork import FORK_HANGS
 from node_test import LANGUAGE, LONG_LEASE_S, SHORT_LEASE_S, Scenario
 
 # Standbys and loads travel only with renewals, which a node sends three times in each lease.
@@ -67,7 +66,6 @@ class WitnessTest(Scenario):
         self.fleet.await_shares(b, count=2)
         self.assertIn("sleep", Path(f"/proc/{child}/cmdline").read_text(), "the report has waited for the child")
 
-    @unittest.skipIf(LANGUAGE == "python" and FORK_HANGS, "this gRPC hangs in fork while a channel is open")
     def test_the_exit_of_a_forked_child_ends_no_lease(self) -> None:
         a, b = self.start_pair("")
         self.await_connection()

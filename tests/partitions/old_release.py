@@ -26,7 +26,7 @@ class OldPython:
 
     def __init__(self, quorum: Quorum, checkout: Path) -> None:
         self._quorum, self.bin_dir = quorum, checkout / "build/release/bin"
-        python: Command = ["env", f"PYTHONPATH={checkout / 'client/python'}", "/usr/bin/python3"]
+        python: Command = ["env", f"PYTHONPATH={checkout / 'client/python'}", "python3"]
         self.drivers: dict[str, Command] = {"python": [*python, checkout / "tests/partitions/node_driver.py"]}
         self.readers: dict[str, Command] = {"python": [*python, PROGRAMS / "reader.py"]}
         self.contender: Command = [*python, PROGRAMS / "contender.py"]

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures where the controller places the partitions of exclusive topics. Run it with client/python in PYTHONPATH.
 
     load    Four nodes serve five topics of 60 partitions with levelling.by.load. Each topic has 10,000 requests per

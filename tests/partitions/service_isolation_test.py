@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Two services of ephemeral nodes share a secured cluster. Usage: service_isolation_test.py BIN_DIR"""
 import importlib
 import os

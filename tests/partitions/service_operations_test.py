@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What an operator sees of a failing service, and can do about it. Usage: service_operations_test.py BIN_DIR"""
 import importlib
 import json

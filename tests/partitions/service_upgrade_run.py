@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Upgrades the controllers of a release one at a time, and then the metadata level, under traffic from its clients.
 
 Usage: service_upgrade_run.py BIN_DIR OLD_CHECKOUT

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Takes client/examples/sharded_service.py through failures and changes. Usage: sharded_service_test.py BIN_DIR"""
 import json
 import sys

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Upgrades a cluster of level 10 under traffic from that release's clients, and then serves a tenant beside them.
 
 Usage: tenant_upgrade_run.py BIN_DIR OLD_CHECKOUT

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that a plain gRPC client can use any controller. Usage: forwarding_test.py BIN_DIR"""
 import contextlib
 import itertools

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that a controller drops a frozen subscriber of a quiet stream. Usage: keepalive_test.py BIN_DIR
 
 The subscriber's kernel still acknowledges all packets, so only keepalive pings can reveal it.

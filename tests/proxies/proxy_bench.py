@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Compares a write of each library with one of a plain stub in the same process, through each proxy.
 
 The two kinds of writes alternate. Each cell has the ratio of their medians, and the stub's median.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Clients that can reach only a real proxy outlast its restart and a killed leader.
 
 Usage: proxy_test.py BIN_DIR [--outlast-leases] [UNITTEST_OPTION...]

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the provider for Apache Pulsar with Pulsar's own tests, and with a real broker and bookie.
 
 Usage: pulsar_test.py BIN_DIR WORK_DIR [TEST ...]     WORK_DIR keeps the Maven repository between runs

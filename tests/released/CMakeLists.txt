@@ -46,7 +46,7 @@ foreach(path ${releases})
   if(EXISTS ${release}/consumer.py)
     add_test(NAME released_python_${commit}
              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/consumer_kept.py ${bin} ${release}
-                     /usr/bin/python3 ${release}/consumer.py)
+                     python3 ${release}/consumer.py)
     set_tests_properties(released_python_${commit} PROPERTIES LABELS integration TIMEOUT 600
                          ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}/client/python)
   endif()

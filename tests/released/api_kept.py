@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Reports the released services, methods, messages, fields and enum values that a newer descriptor set lacks.
 
 The changelog can excuse methods in an entry that starts with "Removed methods:".

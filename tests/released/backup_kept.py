@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Restores a release's metadata into an empty controller, and repeats the queries recorded for that release.
 
 It uses both the release's own backup and one that the current programs create from its data. Brokers and leaders are

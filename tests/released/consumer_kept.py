@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs a freshly compiled consumer from a release against the current controller on that release's data.
 
 Usage: consumer_kept.py BIN_DIR RELEASED_DIR COMMAND...     the endpoint is appended to COMMAND

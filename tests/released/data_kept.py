@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Starts the current controller on a release's data, and checks that the recorded queries get the same answers.
 
 The controller must then accept a write.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Reports the released commands and flags that the current programs lack.
 
 Usage: flags_kept.py BIN_DIR RELEASED/flags.txt

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that the C++ headers of a release are still installed, and that its metrics are still listed.
 
 The changelog can excuse metrics in an entry that starts with "Removed metrics:".

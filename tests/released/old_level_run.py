@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Upgrades clusters that an earlier release runs below metadata level 10.
 
 Usage: old_level_run.py BIN_DIR OLD_BIN_DIR     OLD_BIN_DIR has the programs of f7fd6d8

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Creates the directory for a released commit, against which later releases are checked.
 
 Its data starts as a copy of an earlier release's, so that it has a record of every kind. The current programs then

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Repeats a release's calls to etcd's JSON API on its data directory, and again after a restore of its backup.
 
 Usage: tenants_kept.py BIN_DIR RELEASED_DIR

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks the .proto files against buf's rules and for compatibility with the released schemas.
 
 Usage: schema_test.py WORK_DIR     WORK_DIR keeps buf

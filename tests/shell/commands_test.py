@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the command-line conventions that users and their scripts rely on."""
 import json
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Presses Tab in real shells, and checks the arguments that the command would receive."""
 import os
 import pty

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the ranges, statistics, expiry and limits of `kvorumctl entry`."""
 import json
 import unittest

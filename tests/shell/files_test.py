@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """kvorumctl writes through links, pipes and devices or refuses them, and reads backups from pipes."""
 import bz2
 import gzip

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests `kvorumctl entry import` with the output of a real etcd and a real ZooKeeper."""
 import json
 import os

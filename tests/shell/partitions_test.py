@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Reassignments, elections and drains, with real brokers."""
 import json
 import sys

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Signals, child commands, bulk deletion, hints and the JSON log."""
 import json
 import os

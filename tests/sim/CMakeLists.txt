@@ -76,8 +76,7 @@ if(NOT few_seeds)
                          --must-commit --must-truncate)
 endif()
 if(KVORUM_MUTANTS)
-  find_package(Python3 REQUIRED COMPONENTS Interpreter)
-  add_test(NAME sim_mutants COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/mutants.py
+  add_test(NAME sim_mutants COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/mutants.py
                                     --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   set_tests_properties(sim_mutants PROPERTIES LABELS slow TIMEOUT 7200)
 endif()

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the rules of the Python library's batching against a scripted gRPC server. Usage: python_batching_test.py"""
 import asyncio
 import sys

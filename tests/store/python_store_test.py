@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the Python library's store API where the sorted map cannot: bad input, asyncio, outages and older controllers.
 
 Usage: python_store_test.py BIN_DIR

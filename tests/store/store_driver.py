@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs calls of the Python library for store_test.py. README.md describes the protocol."""
 import sys
 import threading

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Compares one library's store API with a sorted map. Usage: store_test.py BIN_DIR cpp|python|java|go [SEED]
 
 A seed repeats the calls of each namespace, but not their timing. See README.md.

@@ -23,6 +23,7 @@ from pathlib import Path
 from typing import Iterable, Iterator
 
 import lint_go
+from run_ctest import use_python_environment
 from tidy_cache import TidyCache
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -33,7 +34,7 @@ PROGRAMS = {tool: f"{tool}-22" if shutil.which(f"{tool}-22") else tool for tool 
 CLANG_TIDY = PROGRAMS["clang-tidy"]
 CPP = (".h", ".cc")
 JAVASCRIPT = (".js", ".mjs")
-OXLINT = "oxlint@1.100.0"
+OXLINT = "oxlint@1.101.0"
 # clang-tidy spends most of its time on shared headers, so it checks each of these groups of folders as one unit. A file
 # belongs to the first group that has it. File-local names must be unique within a group and namespace.
 CPP_UNITS = (
@@ -97,14 +98,13 @@ def compiler_flags(build: Path) -> list[str]:
     flags: dict[str, None] = {}
     for unit in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
         command = re.sub(" -isystem ", " -isystem", unit["command"])
-        flags |= dict.fromkeys(flag for flag in shlex.split(command) if re.match("-(D|I|isystem|std=)", flag))
+        flags |= dict.fromkeys(flag for flag in shlex.split(command) if re.match("-(D|I|isystem|std=|-gcc-install-dir=)", flag))
     return sorted(flags)
 
 
 def tidy_commands(files: list[str], build: Path, scratch: Path) -> Iterator[list[str]]:
-    # Clang reports deprecated calls inside libstdc++ 12. The build reports those in our own code.
-    # The build also checks format strings. Clang cannot evaluate those that Debian 13's fmt uses for times.
-    flags = [*compiler_flags(build), "-Wno-deprecated-declarations", "-DFMT_CONSTEVAL="]
+    # The build checks format strings. Clang cannot evaluate those that Debian 13's fmt uses for times.
+    flags = [*compiler_flags(build), "-Wno-cpp", "-DFMT_CONSTEVAL="]
     for members in by_unit(files):
         unit = scratch / f"{members[0].replace('/', '-')}.cc"
         # Several programs of a unit each have a main.
@@ -192,6 +192,7 @@ def main() -> int:
     parser.add_argument("--skip", action="append", default=[], choices=TOOLS)
     parser.add_argument("files", nargs="*")
     arguments = parser.parse_args()
+    use_python_environment()
     if missing := [PROGRAMS[tool] for tool in TOOLS if tool not in arguments.skip and not shutil.which(PROGRAMS[tool])]:
         print(f"missing: {', '.join(missing)}; deploy/install-deps.sh --lint installs them")
         return 1

@@ -1,6 +1,8 @@
 # Sourced by the scripts that run tests.
 # shellcheck shell=bash
 
+export PATH=$PWD/build/python/bin:$PATH # see python_environment.sh
+
 # Most tests wait for timeouts and for other processes, so two share each core. One more runs in the background.
 test_slots() { echo $(($(nproc) < 4 ? 2 * $(nproc) + 1 : 9)); }
 

@@ -117,11 +117,17 @@ def report_failures(results: dict[str, Result]) -> None:
             print(f"The output of {name} ends with:", *result.output.splitlines()[-FAILURE_LINES:], sep="\n  ")
 
 
+def use_python_environment() -> None:
+    """Lets child processes find the interpreter and programs that python_environment.sh has installed."""
+    os.environ["PATH"] = f"{HERE.parents[1] / 'build/python/bin'}:{os.environ['PATH']}"
+
+
 def main(arguments: list[str]) -> int:
     flaky = {name: reason for name, reason in read_list("flaky_tests.txt", 2)}
     expected = read_list("expected_skips.txt", 3)
     # An unbuffered print() writes each argument separately, so another thread's log can split a line that a test reads.
     os.environ.pop("PYTHONUNBUFFERED", None)
+    use_python_environment()
     with tempfile.TemporaryDirectory(prefix="kvorum-ctest-") as scratch:
         code, results = run_with_retry(arguments, flaky, Path(scratch))
     unexpected_skips = report_skips(results, expected)

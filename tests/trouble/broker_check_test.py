@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Checks that `kvorumctl broker check` names each planted mistake, and passes correct brokers.
 
 All brokers run at once against one cluster. SEED=5 injects the faults in another order.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests `kvorumd dev --controllers N`, its relays, and `broker check` with an externally started broker."""
 
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A broker on bare stubs that makes one mistake on request: `faulty_broker.py ID MISTAKE`.
 
 "none" and "filtered" select correct behaviour. Needs KVORUM_ENDPOINTS, and the compiled schema in PYTHONPATH.

@@ -42,7 +42,7 @@ class Partition(NamedTuple):
     leader: int  # -1: none
     leader_epoch: int
     partition_epoch: int
-    leader_recovery_state: "v1.LeaderRecoveryState"  # no class at run time, which Python 3.10 would refuse
+    leader_recovery_state: "v1.LeaderRecoveryState"
     adding_replicas: tuple[int, ...]
     removing_replicas: tuple[int, ...]
     eligible_leader_replicas: tuple[int, ...]

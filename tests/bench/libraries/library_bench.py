@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures the same ordinary program on each client library, and on other stores with their own libraries.
 
 A load program takes "ENDPOINTS put|get CALLERS SECONDS". Each caller writes two keys of its own with 256 bytes, and

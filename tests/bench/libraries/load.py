@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The load of library_bench.py on the Python library's AsyncClient, with one task for each caller."""
 import asyncio
 import sys

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Increments the entry "count" under a lock until the entry "done" exists.
 
 Each turn prints "held COUNT TOKEN START END". The write has no guard, so a second holder would repeat a count.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Reads the entries under "large/" with a released Python client. ../large_values.py describes the output."""
 import sys
 import zlib
