@@ -31,6 +31,7 @@ jobs:
           apt-get install -y -qq --no-install-recommends ca-certificates git
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v7
+      - uses: ./.github/actions/toolchains
       - run: ${{ matrix.command }}
 
   # Docker on an arm64 Mac builds the same image, with conda-forge's libraries.

@@ -42,6 +42,7 @@ jobs:
           apt-get install -y -qq --no-install-recommends ca-certificates git
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v7
+      - uses: ./.github/actions/toolchains
       - uses: actions/cache@v6
         with:
           path: |
@@ -76,10 +77,7 @@ jobs:
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the upgrade part builds an earlier release
-      - uses: mamba-org/setup-micromamba@v3
-        if: matrix.part == 'conda' || matrix.part == 'slow'
-        with:
-          init-shell: none
+      - uses: ./.github/actions/toolchains
       # This container has no container engine, so the tests that need one are reported as skipped.
       - run: CI=false tests/nightly.sh ${{ matrix.part }}
 
@@ -96,6 +94,9 @@ jobs:
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
       - run: |
           sudo git config --global --add safe.directory '*'
-          sudo DEBIAN_RELEASE=${{ matrix.release }} tests/tools/plain_debian.sh
+          sudo env "PATH=$PATH" DEBIAN_RELEASE=${{ matrix.release }} tests/tools/plain_debian.sh

@@ -27,9 +27,7 @@ jobs:
       - uses: actions/checkout@v7
         with:
           ref: ${{ github.ref }} # keeps the tag's annotation, which has the release notes
-      - uses: mamba-org/setup-micromamba@v3
-        with:
-          init-shell: none
+      - uses: ./.github/actions/toolchains
       - run: deploy/release.sh build/artifacts
       - uses: actions/upload-artifact@v7
         with:
