@@ -23,6 +23,7 @@
     <install.plugin.version>3.2.0</install.plugin.version>
     <jar.plugin.version>3.5.1</jar.plugin.version>
     <resources.plugin.version>3.5.0</resources.plugin.version>
+    <surefire.plugin.version>3.6.1</surefire.plugin.version>
     <protoc.grpc>/usr/bin/grpc_java_plugin</protoc.grpc>
     <protoc.include>.</protoc.include>
     <protos>${project.basedir}/../../protos</protos>
@@ -169,6 +170,10 @@
       <plugin>
         <artifactId>maven-resources-plugin</artifactId>
         <version>${resources.plugin.version}</version>
+      </plugin>
+      <plugin>
+        <artifactId>maven-surefire-plugin</artifactId>
+        <version>${surefire.plugin.version}</version>
       </plugin>
       <plugin>
         <artifactId>maven-jar-plugin</artifactId>
