@@ -117,7 +117,7 @@ public class BrokerTest {
           version = cluster.client.putEntry(put.build()).getVersion();
         }
         return count;
-      });
+      }, Thread::startVirtualThread);
       for (int round = 0; round < 3; round++) {
         int leader = cluster.leader();
         cluster.signal(leader, round == 0 ? "STOP" : "KILL");

@@ -96,7 +96,7 @@ public class StoreRequestTest {
         updates { snapshot_end { position { %s } } }""", SINCE);
     node.answer(Status.UNAVAILABLE.asRuntimeException());
     try (var log = new CapturedLog()) {
-      var stale = CompletableFuture.supplyAsync(this::firstBatch);
+      var stale = CompletableFuture.supplyAsync(this::firstBatch, Thread::startVirtualThread);
       eventually(() -> node.requests.stream().anyMatch(request ->
           ((SubscribeRequest) request).getStart().getConsistency() == CONSISTENCY_LOCAL));
       node.answer(snapshot);
