@@ -95,10 +95,11 @@ def by_unit(files: list[str]) -> Iterable[list[str]]:
 
 def compiler_flags(build: Path) -> list[str]:
     """Returns the union of the preprocessor and standard flags of all files. They do not conflict."""
+    wanted = ("-D", "-I", "-isystem", "-std=", "--gcc-install-dir=")
     flags: dict[str, None] = {}
     for unit in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
         command = re.sub(" -isystem ", " -isystem", unit["command"])
-        flags |= dict.fromkeys(flag for flag in shlex.split(command) if re.match("-(D|I|isystem|std=|-gcc-install-dir=)", flag))
+        flags |= dict.fromkeys(flag for flag in shlex.split(command) if flag.startswith(wanted))
     return sorted(flags)
 
 

@@ -1,6 +1,5 @@
 """The part of lint.py that compiles Go code, and checks it with gofmt, go vet and staticcheck."""
 import os
-import re
 import subprocess
 from pathlib import Path
 from typing import Iterator

@@ -35,7 +35,8 @@ class Method(Generic[Request, Response]):
                         for method in service.methods
                         if (method.input_type, method.output_type) == (request.DESCRIPTOR, response.DESCRIPTOR))
         self.path: str = f"/{declared.containing_service.full_name}/{declared.name}"
-        self.kind = Kind(declared.GetOptions().Extensions[v1.retry_rule] or v1.RETRY_RULE_NEVER)
+        extensions: Any = declared.GetOptions().Extensions  # protoc's stubs do not type an extension
+        self.kind = Kind(extensions[v1.retry_rule] or v1.RETRY_RULE_NEVER)
 
     @overload
     def __get__(self, client: None, owner: object) -> "Method[Request, Response]":
