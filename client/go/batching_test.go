@@ -190,9 +190,7 @@ func TestEachBatchedCallHasItsOwnResult(t *testing.T) {
 	ctx, client := t.Context(), busyClient(t, s, Config{})
 	var callers sync.WaitGroup
 	for i := range 50 {
-		callers.Add(1)
-		go func() {
-			defer callers.Done()
+		callers.Go(func() {
 			_, wrong := client.Put(ctx, "wrong", nil)
 			_, badPut := client.Put(ctx, "\xff", nil)
 			_, badGet := client.Get(ctx, "\xff")
@@ -207,7 +205,7 @@ func TestEachBatchedCallHasItsOwnResult(t *testing.T) {
 			if entry := response.GetEntry(); entry.GetKey() != request.Key || string(entry.GetValue()) != request.Options.Consistency.String() {
 				t.Error(request, response, err)
 			}
-		}()
+		})
 	}
 	callers.Wait()
 	wantGet(ctx, t, client, "unread", 1)

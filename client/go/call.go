@@ -258,7 +258,7 @@ func (c *call) sendSingly(conn *connection, isForwarded bool) *Error {
 
 func (c *call) updateAge() {
 	if c.deduplicated != nil && !c.firstLost.IsZero() {
-		c.deduplicated.FirstAttemptAgeMs = proto.Int64(age(c.firstLost).Milliseconds() + 1)
+		c.deduplicated.FirstAttemptAgeMs = new(age(c.firstLost).Milliseconds() + 1)
 	}
 }
 

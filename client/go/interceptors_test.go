@@ -120,9 +120,7 @@ func TestClusterHandsShardsOverWithoutAFailedOrDoublyOwnedCall(t *testing.T) {
 	var isOver atomic.Bool
 	var callers sync.WaitGroup
 	for _, key := range "abcdefgh" {
-		callers.Add(1)
-		go func() {
-			defer callers.Done()
+		callers.Go(func() {
 			for !isOver.Load() {
 				if err := s.call(string(key), time.Minute); err != nil {
 					t.Error(err)
@@ -130,7 +128,7 @@ func TestClusterHandsShardsOverWithoutAFailedOrDoublyOwnedCall(t *testing.T) {
 				}
 				succeeded.Add(1)
 			}
-		}()
+		})
 	}
 	stopPrevious := func() {}
 	for range 3 {

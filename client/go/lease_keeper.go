@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	v1 "kvorum.invalid/kvorum.git/client/go/kvorumv1"
@@ -167,7 +166,7 @@ func (k *leaseKeeper) register(ctx context.Context) (err error) {
 	}
 	stream, endStream := context.WithCancel(k.life)
 	k.incarnation, k.leaseStart, k.endStream = uuid.New(), time.Now(), endStream
-	filter := &v1.SubscribeFilter{TopicNames: k.config.Topics, HostedByNode: proto.Int32(k.registration.GetEphemeralId())}
+	filter := &v1.SubscribeFilter{TopicNames: k.config.Topics, HostedByNode: new(k.registration.GetEphemeralId())}
 	go func() {
 		err := k.client.follow(stream, k.config.Name, filter, func(*update) bool {
 			k.table.changed.notify()

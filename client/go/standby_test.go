@@ -147,13 +147,11 @@ func TestRenewalsCarryTheTotalLoadOfEachClaim(t *testing.T) {
 		{Topic: "t", Token: 7, PartitionCount: 2}, {Topic: "t", PartitionIndex: 1, Token: 8, PartitionCount: 2}}})
 	var adders sync.WaitGroup
 	for range 100 {
-		adders.Add(1)
-		go func() {
-			defer adders.Done()
+		adders.Go(func() {
 			for _, amount := range []float64{0.5, -1, math.NaN(), math.Inf(1)} {
 				shard.AddLoad(amount)
 			}
-		}()
+		})
 	}
 	adders.Wait()
 	table.advance(time.Minute)
