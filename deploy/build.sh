@@ -14,11 +14,11 @@ preset=$1
 shift
 (($#)) || set -- kvorumd kvorumctl demo_broker
 
+deploy/install-deps.sh
 if [[ $(cmake --version 2>/dev/null) != *"version "@(4.[4-9]|4.[1-9][0-9]|[5-9].)* ]]; then
     echo "build.sh: Kvorum needs CMake 4.4 and GCC 16. deploy/conda.sh provides them: see docs/operations/install.md." >&2
     exit 1
 fi
-deploy/install-deps.sh
 if [[ $preset == quick && -z ${CXX-} && ! -e build/quick/CMakeCache.txt ]]; then
     deploy/install-deps.sh --clang || echo "build.sh: using the system's compiler, which is slower than Clang 22" >&2
 fi
