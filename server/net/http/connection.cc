@@ -37,12 +37,9 @@ void Connection::OnReady() {
   QueueRead();
 }
 
-// The ports get equal time. On one port, so do new connections, those with small requests and bulky
-// ones, so that a backlog of one kind delays neither of the others.
 void Connection::QueueRead() {
   is_reading_ = true;
-  reads_.Add(3 * static_cast<uint64_t>(context_.peer.port) + static_cast<uint64_t>(last_input_),
-             [this, self = shared_from_this()](Now) { Read(); });
+  reads_.Add(context_.peer.port, last_input_, [this, self = shared_from_this()](Now) { Read(); });
 }
 
 void Connection::Read() {

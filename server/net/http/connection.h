@@ -53,7 +53,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   const net::Stream& stream() const { return stream_; }
 
  private:
-  enum class Input : uint8_t { kNone, kSmall, kBulky };
+  using Input = ReadQueue::Input;
 
   void OnReady();
   void QueueRead();

@@ -17,13 +17,16 @@ class ReadQueue {
   // No further read begins in a turn after this time.
   static constexpr Duration kMaxTimePerTurn = std::chrono::milliseconds(2);
 
+  // The size of a connection's last read. A bulky read can complete a large request.
+  enum class Input : uint8_t { kNone, kSmall, kBulky };
+
   explicit ReadQueue(asio::io_context& io) : io_(io) {}
 
-  // Runs `read` in a later turn. Groups get equal time, however many reads each has queued.
-  void Add(uint64_t group, kvorum::Task read);
+  // Runs `read` in a later turn. The ports get equal time. On one port, so does each kind of input,
+  // so that a backlog of one kind delays neither of the others.
+  void Add(int32_t port, Input last_input, kvorum::Task read);
 
  private:
-  void ScheduleTurn();
   void RunTurn();
 
   asio::io_context& io_;
