@@ -22,6 +22,11 @@ bool CommitApplier::Replay(const RecordBatch& batch, RecordParser& parser, Metad
     delta.Replay(record, offset);
     ++offset;
     is_of_tenant = is_of_tenant || TraitsOf(record.record_case()).is_of_tenant;
+    if (record.has_tenant_revision()) {
+      const TenantId writer(record.tenant_revision().tenant_id());
+      writer_changes_ += last_writer_ != kNoTenant && last_writer_ != writer ? 1 : 0;
+      last_writer_ = writer;
+    }
     if (const v1::TenantOutcome* outcome = FindTenantOutcome(record);
         is_of_tenant && outcome != nullptr && outcome->process() == process_) {
       outcomes_.push_back(*outcome);

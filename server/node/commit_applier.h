@@ -32,6 +32,8 @@ class CommitApplier {
   // Keeps the outcomes of the writes that `process` has forwarded, until they are taken.
   void CollectOutcomesOf(uint64_t process) { process_ = process; }
   std::vector<v1::TenantOutcome> TakeOutcomes() { return std::exchange(outcomes_, {}); }
+  // Returns how often one tenant's revision has followed another's, since the last call.
+  int64_t TakeWriterChanges() { return std::exchange(writer_changes_, 0); }
 
   // Goes on from `image`, which a snapshot gave. `chain_hash`: of the log below its end.
   void ResetTo(std::shared_ptr<const MetadataImage> image, uint64_t chain_hash);
@@ -50,6 +52,8 @@ class CommitApplier {
   CommitFeed& feed_;
   uint64_t process_ = 0;
   std::vector<v1::TenantOutcome> outcomes_;
+  TenantId last_writer_ = kNoTenant;
+  int64_t writer_changes_ = 0;
   int64_t applied_bytes_ = 0;
   uint64_t chain_hash_;
   std::shared_ptr<const MetadataImage> image_;

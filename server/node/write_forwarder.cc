@@ -18,6 +18,12 @@ constexpr int kMaxForwardedWrites = 1'000;              // of one batch
 // because a follower fetches this much at a time.
 constexpr size_t kMaxTenantBytesInFlight = size_t{1} << 20;
 constexpr Duration kForwardingPause = std::chrono::milliseconds(10);
+// The log is contended for this long after two tenants have written.
+constexpr Duration kLogContentionTime = std::chrono::seconds(10);
+// A tenant then pauses for this multiple of its last round on each member, so that all members
+// together mostly have at most one of its rounds in the log.
+constexpr int kPausePerRound = 4;
+constexpr Duration kMaxYield = std::chrono::milliseconds(400);
 
 uint64_t ProcessNumberOf(uint64_t random, const v1::EtcdMemberRecord& member) {
   KVORUM_MUTANT(ProcessNumberReused, return static_cast<uint64_t>(member.node_id()));
@@ -60,6 +66,9 @@ void WriteForwarder::Execute(Now now, const v1::ForwardWritesRequest& request, D
 // --- outcomes ---
 
 void WriteForwarder::SettleTagged() {
+  if (ports_.applier.TakeWriterChanges() > 0) {
+    contended_until_ = last_step_.now + kLogContentionTime;
+  }
   for (v1::TenantOutcome& outcome : ports_.applier.TakeOutcomes()) {
     if (const auto batch = batches_.find(outcome.batch()); batch != batches_.end()) {
       const int index = outcome.index();
@@ -100,8 +109,18 @@ void WriteForwarder::SettleBatch(Now now, Batch& batch) {
 void WriteForwarder::Settle(Batch& batch, int index, std::optional<v1::TenantWriteResult> result) {
   if (index >= 0 && std::cmp_less(index, batch.writes.size()) &&
       batch.writes[index].forwarded.done) {
-    ++flows_.at(batch.writes[index].tenant).window;
+    Flow& flow = flows_.at(batch.writes[index].tenant);
+    ++flow.window;
+    YieldToOthers(flow, batch);
     Take(batch, index).forwarded.done(std::move(result));
+  }
+}
+
+void WriteForwarder::YieldToOthers(Flow& flow, const Batch& finished) const {
+  const TimePoint now = last_step_.now;
+  if (now < contended_until_ && flow.bytes_in_flight >= kMaxTenantBytesInFlight &&
+      !flow.queued.empty()) {
+    flow.resume_at = now + std::min(kPausePerRound * (now - finished.filled_at), kMaxYield);
   }
 }
 
@@ -202,6 +221,7 @@ void WriteForwarder::Step(Now now) {
     request->set_batch(++last_number_);
     request->set_epoch(ports_.core.epoch().value());
     batch.request = std::move(request);
+    batch.filled_at = now.now;
     Send(now, batches_.emplace(last_number_, std::move(batch)).first->second);
   }
 }

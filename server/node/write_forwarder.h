@@ -67,6 +67,7 @@ class WriteForwarder {
     std::shared_ptr<const v1::ForwardWritesRequest> request;  // holds the writes' messages
     std::vector<Write> writes;
     size_t unsettled = 0;
+    TimePoint filled_at;
     TimePoint first_deadline = kNever;
     TimePoint send_at = kNever;  // kNever while a call is in flight, or after its response
     std::optional<v1::ForwardWritesResponse> response;
@@ -88,6 +89,8 @@ class WriteForwarder {
   void SettleTagged();
   void SettleBatch(Now now, Batch& batch);
   void Settle(Batch& batch, int index, std::optional<v1::TenantWriteResult> result);
+  // Pauses a flow whose backlog would keep the log full, if other tenants write too.
+  void YieldToOthers(Flow& flow, const Batch& finished) const;
   // Takes an unsettled write out of its batch.
   Write Take(Batch& batch, int index);
   void Requeue(Batch& batch);
@@ -110,6 +113,7 @@ class WriteForwarder {
   TenantId last_served_{0};
   int64_t last_number_ = 0;
   TimePoint next_registration_;
+  TimePoint contended_until_ = TimePoint::min();
   Now last_step_;
   bool has_executed_locally_ = false;  // in this turn
   bool is_stopped_ = false;

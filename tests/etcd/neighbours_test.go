@@ -6,14 +6,17 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	"kvorum.invalid/kvorum.git/tests/etcd/cluster"
+	"kvorum.invalid/kvorum.git/tests/etcd/costly"
 )
 
 // These tests make legal requests that are far more costly than their size suggests.
@@ -49,6 +52,35 @@ func TestSimultaneousSmallListsAllSucceed(t *testing.T) {
 		}
 		return err
 	})
+}
+
+// Without pauses, each member keeps one large put in the log, so the flood completes three for each quiet one.
+func TestAQuietTenantDoesNotQueueBehindLargePuts(t *testing.T) {
+	t.Parallel()
+	c, ctx := cluster.Start(t, cluster.Options{Flags: patientFlags}), bounded(t)
+	quiet, client := costly.NewQuiet(ctx, t, c, time.Minute), c.Client(clientv3.Config{})
+	const callers, putsEach = 12, 4
+	var isOver atomic.Bool
+	var quietPuts int
+	var writer sync.WaitGroup
+	writer.Go(func() {
+		for !isOver.Load() && quiet.Put(ctx) == nil {
+			quietPuts++
+		}
+	})
+	value := strings.Repeat("x", 1<<20)
+	inParallel(t, callers, func(caller int) (err error) {
+		for i := 0; i < putsEach && err == nil; i++ {
+			_, err = client.Put(ctx, fmt.Sprint(caller), value)
+		}
+		return err
+	})
+	isOver.Store(true)
+	writer.Wait()
+	t.Logf("%d quiet puts beside %d large ones", quietPuts, callers*putsEach)
+	if quietPuts < callers*putsEach {
+		t.Error("the quiet tenant has waited for more than one large put at a time")
+	}
 }
 
 // txnTree returns a transaction with widths[0] operations, each of which has widths[1], and so on. Its leaves put keys.
