@@ -20,6 +20,8 @@ PROGRAMS = ("kvorumd", "kvorumctl", "demo_broker")
 LIBRARIES = "lib/kvorum"
 STRIP = os.environ.get("STRIP", "strip")
 GLIBC = re.compile(r"(lib(c|m|mvec|dl|rt|pthread|resolv|util|anl)|ld-linux.*)\.so\.\d+")
+# On Debian, these come with a newer GCC than the system's, which no package owns.
+GCC_RUNTIME = re.compile(r"lib(stdc\+\+|gcc_s|atomic)\.so[.\d]+")
 # A header of each library that can be compiled or linked into the programs, whose licence therefore applies too.
 HEADERS = ("asio.hpp", "boost/beast/version.hpp", "CLI/CLI.hpp", "nlohmann/json.hpp", "rocksdb/db.h", "toml++/toml.h")
 # Replaces the path of a conda environment inside its libraries. Only root can create files here.
@@ -85,19 +87,23 @@ def conda_packages(prefix: Path, files: set[Path]) -> set[Package]:
     return packages
 
 
+def debian_licenses(package: str) -> tuple[Path, ...]:
+    notice = Path("/usr/share/doc", package, "copyright")
+    cited = re.findall(rf"{COMMON_LICENSES}/([\w.-]*\w)", notice.read_text(encoding="utf-8", errors="replace"))
+    return notice, *(COMMON_LICENSES / text for text in sorted(set(cited)) if (COMMON_LICENSES / text).exists())
+
+
 def debian_packages(files: set[Path]) -> set[Package]:
     """Returns the Debian packages that own the files."""
     # dpkg knows some files of /usr/lib by their older path in /lib.
-    patterns = ["*" + str(file).removeprefix("/usr") for file in files]
+    patterns = ["*" + str(file).removeprefix("/usr") for file in files if not GCC_RUNTIME.fullmatch(file.name)]
     names = set(re.findall(r"^(\S+): /", run("dpkg-query", "--search", *patterns), re.MULTILINE))
     packages = set()
     for line in run("dpkg-query", "--show", "--showformat=${Package} ${Version}\n", *names).splitlines():
         name, version = line.split()
-        notice = Path("/usr/share/doc", name, "copyright")
-        cited = re.findall(rf"{COMMON_LICENSES}/([\w.-]*\w)", notice.read_text(encoding="utf-8", errors="replace"))
-        texts = [COMMON_LICENSES / text for text in sorted(set(cited)) if (COMMON_LICENSES / text).exists()]
-        packages.add(Package(name, version, (notice, *texts)))
-    return packages
+        packages.add(Package(name, version, debian_licenses(name)))
+    runtime = sorted(file.name for file in files if GCC_RUNTIME.fullmatch(file.name))
+    return packages | {Package("gcc-runtime", " ".join(runtime), debian_licenses("libstdc++6"))}
 
 
 def copy_licenses(libraries: set[Path], prefix: Path | None, directory: Path) -> None:
@@ -143,7 +149,7 @@ def bundle(programs: Path, tree: Path) -> None:
     libraries: dict[str, Path] = {}
     for program in PROGRAMS:
         libraries.update(shared_libraries(programs / program))
-    prefixes = {conda_prefix(library) for library in libraries.values()}
+    prefixes = {conda_prefix(library) for name, library in libraries.items() if not GCC_RUNTIME.fullmatch(name)}
     if len(prefixes) != 1:
         raise BundleError(f"the programs in {programs} mix libraries of different origins. Rebuild them together.")
     prefix = prefixes.pop()
