@@ -32,7 +32,12 @@ twice=$(for package in kvorum kvorum-client kvorum-dev; do files "$package"; don
 [[ -z $twice ]] || fail "in two packages, which dpkg refuses to install together: $twice"
 [[ $(dpkg-deb -I "$work"/kvorum_*.deb conffiles) == /etc/kvorum/kvorumd.toml ]] || fail "no conffile"
 
-"$1/bin/kvorumd" config --config "$(dirname "$0")/../../deploy/debian/kvorumd.toml" >/dev/null
+for package in "$work"/*.deb; do dpkg-deb --extract "$package" "$work/root"; done
+for program in "$work"/root/usr/bin/*; do
+    [[ $(ldd "$program") == *"libstdc++.so.6 => $work/root/"* ]] || fail "$program needs the system's libstdc++"
+done
+
+"$work/root/usr/bin/kvorumd" config --config "$(dirname "$0")/../../deploy/debian/kvorumd.toml" >/dev/null
 
 if ! command -v lintian >/dev/null; then
     echo "skipped: lintian is not installed; all else is well"
