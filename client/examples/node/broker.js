@@ -4,8 +4,10 @@
 'use strict';
 const crypto = require('node:crypto');
 const fs = require('node:fs');
+const net = require('node:net');
 const path = require('node:path');
 const {setTimeout: sleep} = require('node:timers/promises');
+const tls = require('node:tls');
 const {parseArgs} = require('node:util');
 const grpc = require('@grpc/grpc-js');
 const loader = require('@grpc/proto-loader');
@@ -31,12 +33,21 @@ const schema = loader.loadSync(
     {includeDirs: [path.join(__dirname, '../../../protos')], longs: String, defaults: true, oneofs: true});
 const {v1} = grpc.loadPackageDefinition(schema).kvorum;
 const pem = (name) => fs.readFileSync(path.join(args['tls-directory'], name));
-const credentials = args['tls-directory'] ?
-    grpc.credentials.createSsl(pem('ca.crt'), pem('tls.key'), pem('tls.crt')) : grpc.credentials.createInsecure();
-const connect = (Service) => args.endpoints.split(',').map((endpoint) => new Service(endpoint.trim(), credentials, {
-  'grpc.initial_reconnect_backoff_ms': 100, 'grpc.max_reconnect_backoff_ms': 500,
-  'grpc.max_receive_message_length': 16 << 20, 'grpc.enable_http_proxy': 0,
-}));
+function connectTo(Service, endpoint) {
+  const options = {
+    'grpc.initial_reconnect_backoff_ms': 100, 'grpc.max_reconnect_backoff_ms': 500,
+    'grpc.max_receive_message_length': 16 << 20, 'grpc.enable_http_proxy': 0,
+  };
+  if (!args['tls-directory']) return new Service(endpoint, grpc.credentials.createInsecure(), options);
+  // gRPC sends the host as the TLS server name, where Node.js refuses an IP address. The
+  // certificate must still name the host.
+  const host = endpoint.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1');
+  if (net.isIP(host)) options['grpc.ssl_target_name_override'] = 'kvorum';
+  const checkServerIdentity = (_, certificate) => tls.checkServerIdentity(host, certificate);
+  const credentials = grpc.credentials.createSsl(pem('ca.crt'), pem('tls.key'), pem('tls.crt'), {checkServerIdentity});
+  return new Service(endpoint, credentials, options);
+}
+const connect = (Service) => args.endpoints.split(',').map((endpoint) => connectTo(Service, endpoint.trim()));
 const controllers = connect(v1.BrokerService);
 const topicServices = connect(v1.TopicService);
 const emptyCopy = () => ({entries: new Map(), brokers: new Map(), topics: new Map()});
