@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import kvorum.v1.Common.Position;
 import kvorum.v1.Error.ErrorReason;
@@ -21,7 +22,7 @@ final class EntryBatches implements MetadataListener {
   private final Position since; // null if the watch begins with a snapshot
   private final boolean reportsProgress;
   private final Consumer<Batch> listener;
-  private MetadataWatcher watcher; // set before its thread starts
+  private BooleanSupplier isUnconfirmed = () -> false; // set before the watcher starts
   private boolean hasStarted; // guarded by this
   private Throwable failure; // guarded by this
   private Map<ByteString, Batch.Event> snapshot; // by key; the watcher's thread only
@@ -40,7 +41,8 @@ final class EntryBatches implements MetadataListener {
     if (since != null) {
       request.setResumeFrom(since).setResumeAnyFilter(true);
     }
-    watcher = new MetadataWatcher(client, request.build(), this);
+    var watcher = new MetadataWatcher(client, request.build(), this);
+    isUnconfirmed = watcher::isUnconfirmed;
     watcher.start();
     if (since != null) {
       return watcher;
@@ -88,7 +90,8 @@ final class EntryBatches implements MetadataListener {
 
   @Override
   public void onSnapshotEnd(Position position) {
-    var batch = new Batch(List.copyOf(snapshot.values()), position, true, watcher.isUnconfirmed());
+    var batch =
+        new Batch(List.copyOf(snapshot.values()), position, true, isUnconfirmed.getAsBoolean());
     snapshot = null;
     listener.accept(batch);
   }
