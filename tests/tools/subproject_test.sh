@@ -35,7 +35,7 @@ target_link_libraries(app PRIVATE Kvorum::client)
 EOF
 
 for way in added fetched; do
-    cmake -G Ninja -S app -B $way -DWAY=$way >/dev/null
+    cmake -G Ninja -S app -B $way -DWAY=$way -DCMAKE_CXX_SCAN_FOR_MODULES=OFF >/dev/null
     ninja -C $way -t commands >steps
     if grep -m1 -E -e '-Werror|-fuse-ld|jemalloc|xxhash|client/(cli|examples|java)/' steps; then
         echo "$way: the stranger's build has more of ours than the client" >&2
