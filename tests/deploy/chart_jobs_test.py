@@ -65,7 +65,7 @@ class ChartJobsTest(unittest.TestCase):
         self.assertEqual([self.can_log_in("shop", each) for each in ("first sesame", "second sesame")], [False, True])
         changed = self.cluster.ctl("tenant", "describe", "shop")
         self.assertEqual(changed["id"], created["id"])
-        self.assertEqual([int(limit) for limit in changed["limits"].values()], [1 << 30, 1 << 30, 7])
+        self.assertEqual([int(limit) for limit in changed["limits"].values()], [1 << 30, 1 << 30, 7, 3_600_000])
         self.assertEqual([binding["read_only"] for binding in changed["bindings"]], [True, False])
 
     def test_the_values_are_the_whole_truth_for_their_users_only(self) -> None:
