@@ -162,7 +162,7 @@
               <showWarnings>true</showWarnings>
               <proc>none</proc>
               <!-- The exceptions are about the libraries' jars and protoc's code. -->
-              <compilerArgs><arg>-Xlint:all,-path,-classfile,-serial</arg></compilerArgs>
+              <compilerArgs><arg>-Xlint:all,-path,-classfile,-serial,-fallthrough</arg></compilerArgs>
             </configuration>
           </execution>
         </executions>
