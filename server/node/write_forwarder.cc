@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/base/background_free.h"
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/commands/tenants/tenant_ports.h"
@@ -28,6 +29,12 @@ constexpr Duration kMaxYield = std::chrono::milliseconds(400);
 uint64_t ProcessNumberOf(uint64_t random, const v1::EtcdMemberRecord& member) {
   KVORUM_MUTANT(ProcessNumberReused, return static_cast<uint64_t>(member.node_id()));
   return random;
+}
+
+// Fails a write that was not sent. A whole queue of large transactions can end in one turn.
+void DropUnsent(ForwardedWrite& write) {
+  write.done(std::nullopt);
+  DiscardInBackground(std::move(write.write));
 }
 
 }  // namespace
@@ -172,7 +179,7 @@ void WriteForwarder::ExpireQueued(Now now) {
   for (auto at = flows_.begin(); at != flows_.end();) {
     std::deque<Write>& queue = at->second.queued;
     for (; !queue.empty() && queue.front().deadline <= now.now; queue.pop_front()) {
-      queue.front().forwarded.done(std::nullopt);
+      DropUnsent(queue.front().forwarded);
     }
     at = queue.empty() && at->second.writes_in_flight == 0 ? flows_.erase(at) : std::next(at);
   }
@@ -287,7 +294,7 @@ bool WriteForwarder::Fill(Now now, v1::ForwardWritesRequest& request, Batch& bat
     }
     last_served_ = tenant;
     if (write.forwarded.is_cancelled != nullptr && write.forwarded.is_cancelled->is_set()) {
-      write.forwarded.done(std::nullopt);
+      DropUnsent(write.forwarded);
     } else {
       bytes += write.bytes;
       ++flow->writes_in_flight;

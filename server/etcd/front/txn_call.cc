@@ -1,7 +1,9 @@
 #include <memory>
 #include <optional>
+#include <tuple>
 #include <utility>
 
+#include "server/base/background_free.h"
 #include "server/base/status_macros.h"
 #include "server/commands/tenants/tenant_writes.h"
 #include "server/etcd/api/errors.h"
@@ -34,6 +36,14 @@ class TxnCall final : public ScanCall {
  public:
   using ScanCall::ScanCall;
 
+  // Thousands of calls can end in one turn, as when their connection closes or they time out.
+  ~TxnCall() override {
+    constexpr size_t kMaxItemsFreedHere = 32;
+    if (items_ > kMaxItemsFreedHere) {
+      DiscardInBackground(std::tuple(std::move(txn_), std::move(read_), std::move(outcome_)));
+    }
+  }
+
  private:
   // A comparison or an operation takes this once it is parsed, and translated for the leader.
   static constexpr size_t kBytesPerItem = 400;
@@ -44,8 +54,8 @@ class TxnCall final : public ScanCall {
     } else if (method() == Method::kDeleteRange) {
       KVORUM_RETURN_IF_ERROR(Parse(message, *txn_.add_success()->mutable_request_delete_range()));
     } else {
-      KVORUM_ASSIGN_OR_RETURN(const size_t items, CheckTxnSize(message));
-      KVORUM_RETURN_IF_ERROR(Charge({1, message.size() + items * kBytesPerItem}));
+      KVORUM_ASSIGN_OR_RETURN(items_, CheckTxnSize(message));
+      KVORUM_RETURN_IF_ERROR(Charge({1, message.size() + items_ * kBytesPerItem}));
       KVORUM_RETURN_IF_ERROR(Parse(message, txn_));
     }
     NoteKey(FirstKeyOf(txn_));
@@ -103,6 +113,7 @@ class TxnCall final : public ScanCall {
   }
 
   etcdserverpb::TxnRequest txn_;
+  size_t items_ = 0;
   std::optional<v1::TenantTransaction> read_;  // set if the transaction can only read
   v1::TenantOutcome outcome_;
 };
