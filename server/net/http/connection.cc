@@ -39,7 +39,10 @@ void Connection::OnReady() {
 
 void Connection::QueueRead() {
   is_reading_ = true;
-  reads_.Add(context_.peer.port, last_input_, [this, self = shared_from_this()](Now) { Read(); });
+  const Attachment& attachment = *context_.peer.attachment;
+  const uint64_t owner = attachment != nullptr ? reinterpret_cast<uintptr_t>(attachment.get())
+                                               : static_cast<uint32_t>(context_.peer.port);
+  reads_.Add(owner, last_input_, [this, self = shared_from_this()](Now) { Read(); });
 }
 
 void Connection::Read() {

@@ -28,6 +28,7 @@ struct Peer {
   int32_t port = 0;             // the label of the server's port
   bool has_own_issuer = false;  // the certificate is from that port's own CA
   // The application can attach an object here, which the connection holds until it closes.
+  // Connections with the same object share their time for reading, as those of a port otherwise do.
   std::shared_ptr<Attachment> attachment = std::make_shared<Attachment>();
 };
 

@@ -16,13 +16,21 @@ bool IsBulky(uint64_t group) {
 
 }  // namespace
 
-void ReadQueue::Add(int32_t port, Input last_input, kvorum::Task read) {
-  const uint64_t group =
-      kKindsOfInput * static_cast<uint32_t>(port) + std::to_underlying(last_input);
+void ReadQueue::Add(uint64_t owner, Input last_input, kvorum::Task read) {
+  const uint64_t group = kKindsOfInput * owner + std::to_underlying(last_input);
   reads_.Push(TimePoint(), group, std::move(read));  // only pauses depend on the time
+  ++new_reads_;
   if (!std::exchange(is_turn_scheduled_, true)) {
-    asio::post(io_, [this] { RunTurn(); });
+    ScheduleTurn();
   }
+}
+
+// Asio takes at most 128 sockets from the kernel in one poll, in the order of their input. After a
+// large batch it polls again first, so that no connection waits in the kernel behind thousands.
+void ReadQueue::ScheduleTurn() {
+  constexpr int kLargeBatch = 64;
+  asio::post(io_,
+             [this] { std::exchange(new_reads_, 0) >= kLargeBatch ? ScheduleTurn() : RunTurn(); });
 }
 
 void ReadQueue::RunTurn() {
@@ -42,7 +50,7 @@ void ReadQueue::RunTurn() {
   if (is_turn_scheduled_) {
     // Asio reports new input behind the handlers that are already posted. The second post lets the
     // connections that got some during this turn join the next.
-    asio::post(io_, [this] { asio::post(io_, [this] { RunTurn(); }); });
+    asio::post(io_, [this] { ScheduleTurn(); });
   }
 }
 

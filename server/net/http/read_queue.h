@@ -22,15 +22,17 @@ class ReadQueue {
 
   explicit ReadQueue(asio::io_context& io) : io_(io) {}
 
-  // Runs `read` in a later turn. The ports get equal time. On one port, so does each kind of input,
-  // so that a backlog of one kind delays neither of the others.
-  void Add(int32_t port, Input last_input, kvorum::Task read);
+  // Runs `read` in a later turn. The owners get equal time. So does each of an owner's kinds of
+  // input, so that a backlog of one kind delays neither of the others.
+  void Add(uint64_t owner, Input last_input, kvorum::Task read);
 
  private:
+  void ScheduleTurn();
   void RunTurn();
 
   asio::io_context& io_;
   FairQueue reads_{/*pauses=*/false};
+  int new_reads_ = 0;  // added by the last poll
   bool is_turn_scheduled_ = false;
 };
 
