@@ -117,6 +117,12 @@ if(KVORUM_WERROR)
   target_compile_options(kvorum_flags INTERFACE -Werror)
 endif()
 target_include_directories(kvorum_flags INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
+# A libstdc++ that was configured for an old glibc, as conda-forge's is, times the waits of condition variables by
+# the wall clock. They would then last for as long as that clock is set back.
+include(CheckCXXSymbolExists)
+check_cxx_symbol_exists(pthread_cond_clockwait pthread.h KVORUM_HAS_COND_CLOCKWAIT)
+set(KVORUM_STEADY_WAITS $<$<BOOL:${KVORUM_HAS_COND_CLOCKWAIT}>:_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1>)
+target_compile_definitions(kvorum_flags INTERFACE ${KVORUM_STEADY_WAITS})
 if(KVORUM_MUTANTS)
   add_compile_definitions(KVORUM_MUTANTS)
 endif()

@@ -9,6 +9,8 @@ target_include_directories(kvorum_client PUBLIC $<BUILD_INTERFACE:${CMAKE_CURREN
 kvorum_position_independent(kvorum_client kvorum_certificates)
 add_library(Kvorum::client ALIAS kvorum_client)
 target_compile_features(kvorum_client INTERFACE cxx_std_23)
+# The linker keeps one copy of each template, which can be the application's.
+target_compile_definitions(kvorum_client INTERFACE ${KVORUM_STEADY_WAITS})
 if(NOT KVORUM_INSTALL)
   return()
 endif()
