@@ -47,6 +47,7 @@ build() {
 build_earlier_release() {
     mkdir -p "build/$2"
     git archive "$1" | tar -x -C "build/$2"
+    "build/$2/deploy/install-deps.sh" # it can need a library that was dropped since
     (cd "build/$2" && cmake --preset release "${@:3}" >/dev/null)
     cmake --build "build/$2/build/release" --target kvorumd kvorumctl
 }
