@@ -11,7 +11,7 @@ if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc AND NOT KVORUM_MUTANTS)
   # A broker's request is a hundred small allocations on one thread, freed on another.
   kvorum_binary(kvorumd SOURCES main.cc DEPS kvorum_cmd $<TARGET_NAME_IF_EXISTS:PkgConfig::JEMALLOC>)
   if(TARGET PkgConfig::JEMALLOC)
-    target_sources(kvorumd PRIVATE aligned_alloc.cc)
+    target_sources(kvorumd PRIVATE aligned_alloc.cc allocator_options.cc)
   endif()
   install(TARGETS kvorumd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT daemon)
 endif()

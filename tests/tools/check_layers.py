@@ -139,7 +139,7 @@ ARROWS["server/cmd"] = ([below for below in ARROWS if not below.startswith("clie
                         + ["kvorum/v1", TEXT, TLS, "client/flags", "client/shown_text.h",
                            "client/controller_client.h"], [])
 PURE_FILES = ["server/kafka/take_over/agreement.h", "server/kafka/take_over/agreement.cc"]
-ENTRY_POINTS = ["server/main.cc", "server/aligned_alloc.cc", "server/kvorumctl.cc"]
+ENTRY_POINTS = ["server/main.cc", "server/aligned_alloc.cc", "server/allocator_options.cc", "server/kvorumctl.cc"]
 
 # Whoever makes credentials decides who is trusted: one file on each side.
 CREDENTIALS = re.compile(r"\bgrpc::(experimental::)?(Insecure|Ssl|Tls)\w*Credentials\(")
