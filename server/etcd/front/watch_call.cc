@@ -30,8 +30,7 @@ class WatchCall final : public FrontCall {
 
   void Step(int64_t& budget) override {
     if (has_ended()) {
-      budget -= kWatchesPerErasure;
-      OnEnded();
+      EraseSome(budget);
       return;
     }
     while (budget > 0 && sink().IsWritable()) {
@@ -80,7 +79,6 @@ class WatchCall final : public FrontCall {
   static constexpr int64_t kNoWatch = -1;
   static constexpr size_t kBytesPerWatch = 256;
   static constexpr size_t kBytesPerRequest = 64;
-  static constexpr int kWatchesPerErasure = 1'000;
   static constexpr int64_t kWorkOfAnswer = 4;
 
   // No answer may interrupt a response or its fragments, so requests wait for its end. They also
@@ -120,11 +118,25 @@ class WatchCall final : public FrontCall {
     return absl::OkStatus();
   }
 
-  // The scheduler keeps the call alive until a large number of watches is erased.
+  // Thousands of streams can end with one connection, so each erases only a few small watches here.
   void OnEnded() override {
+    constexpr int64_t kWorkAtEnd = 8;
     events_.reset();
     HoldResponse(0);
-    for (int i = 0; i < kWatchesPerErasure && !watches_.empty(); ++i) {
+    int64_t budget = kWorkAtEnd;
+    if (watches_.empty() || WorkOfErasing(watches_.begin()->second) <= budget) {
+      EraseSome(budget);
+    } else {
+      Schedule();
+    }
+  }
+
+  static int64_t WorkOfErasing(const Watch& watch) { return tenants::WorkOfBytes(BytesOf(watch)); }
+
+  // The scheduler keeps the call alive until all its watches are erased.
+  void EraseSome(int64_t& budget) {
+    while (budget > 0 && !watches_.empty()) {
+      budget -= WorkOfErasing(watches_.begin()->second);
       Erase(watches_.begin());
     }
     if (!watches_.empty()) {
