@@ -21,7 +21,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
  public:
   // Shared by all connections of a loop, so that an idle connection holds no buffer.
   struct Buffers {
-    std::vector<char> input = std::vector<char>(size_t{128} << 10);
+    std::vector<char> input = std::vector<char>(size_t{32} << 10);
     std::string output;
   };
 
