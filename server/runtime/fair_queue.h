@@ -30,9 +30,6 @@ class FairQueue {
   void Push(TimePoint now, uint64_t owner, Task task);
   // Returns the next task, or null if none is ready. Charge must follow every task.
   Task Pop(TimePoint now);
-  // Returns the owner of the task that Pop would return. REQUIRES: a task is ready, and none
-  // paused.
-  uint64_t next_owner() const { return ready_.front()->owner; }
   // Charges `cost` to the owner of the task that was popped last.
   void Charge(TimePoint now, Duration cost);
 

@@ -1,24 +1,17 @@
 #include "server/net/http/read_queue.h"
 
+#include <algorithm>
 #include <asio/post.hpp>
 #include <utility>
 
 #include "server/runtime/clock.h"
 
 namespace kvorum::http {
-namespace {
-
-constexpr uint64_t kKindsOfInput = 3;
-
-bool IsBulky(uint64_t group) {
-  return group % kKindsOfInput == std::to_underlying(ReadQueue::Input::kBulky);
-}
-
-}  // namespace
 
 void ReadQueue::Add(uint64_t owner, Input last_input, kvorum::Task read) {
-  const uint64_t group = kKindsOfInput * owner + std::to_underlying(last_input);
-  reads_.Push(TimePoint(), group, std::move(read));  // only pauses depend on the time
+  const uint64_t group = 2 * owner + (last_input == Input::kNone ? 1 : 0);
+  FairQueue& reads = last_input == Input::kBulky ? bulky_reads_ : small_reads_;
+  reads.Push(TimePoint(), group, std::move(read));  // only pauses depend on the time
   ++new_reads_;
   if (!std::exchange(is_turn_scheduled_, true)) {
     ScheduleTurn();
@@ -35,18 +28,22 @@ void ReadQueue::ScheduleTurn() {
 
 void ReadQueue::RunTurn() {
   const Now start = ReadClock();
-  bool has_small_read = false;
-  for (TimePoint time = start.now; reads_.size() > 0 && time < start.now + kMaxTimePerTurn;) {
-    const bool is_bulky = IsBulky(reads_.next_owner());
-    if (is_bulky && has_small_read) {
-      break;  // the small requests' work and responses go first
-    }
-    has_small_read |= !is_bulky;
-    reads_.Pop(time)(start);
+  const bool is_bulky =
+      bulky_reads_.size() > 0 && (small_reads_.size() == 0 || small_credit_ <= Duration::zero());
+  FairQueue& reads = is_bulky ? bulky_reads_ : small_reads_;
+  TimePoint time = start.now;
+  while (reads.size() > 0 && time < start.now + kMaxTimePerTurn) {
+    reads.Pop(time)(start);
     const TimePoint before = std::exchange(time, ReadSteadyTime());
-    reads_.Charge(time, time - before);
+    // A small read is slow mostly if the thread was preempted, and that debt could last many turns.
+    reads.Charge(time, is_bulky ? time - before : std::min(time - before, kMaxTimePerTurn / 2));
   }
-  is_turn_scheduled_ = reads_.size() > 0;
+  if (is_bulky) {
+    small_credit_ = time - start.now;
+  } else {
+    small_credit_ = reads.size() == 0 ? Duration::zero() : small_credit_ - (time - start.now);
+  }
+  is_turn_scheduled_ = small_reads_.size() + bulky_reads_.size() > 0;
   if (is_turn_scheduled_) {
     // Asio reports new input behind the handlers that are already posted. The second post lets the
     // connections that got some during this turn join the next.

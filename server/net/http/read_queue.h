@@ -22,8 +22,9 @@ class ReadQueue {
 
   explicit ReadQueue(asio::io_context& io) : io_(io) {}
 
-  // Runs `read` in a later turn. The owners get equal time. So does each of an owner's kinds of
-  // input, so that a backlog of one kind delays neither of the others.
+  // Runs `read` in a later turn. Turns of bulky reads alternate with those of the others, so that a
+  // backlog of one kind cannot starve the other. Within a kind, the owners get equal time, and an
+  // owner's new connections count as another owner.
   void Add(uint64_t owner, Input last_input, kvorum::Task read);
 
  private:
@@ -31,8 +32,10 @@ class ReadQueue {
   void RunTurn();
 
   asio::io_context& io_;
-  FairQueue reads_{/*pauses=*/false};
-  int new_reads_ = 0;  // added by the last poll
+  FairQueue small_reads_{/*pauses=*/false};  // including the first reads
+  FairQueue bulky_reads_{/*pauses=*/false};
+  Duration small_credit_{};  // for which a backlog of small reads still precedes the bulky ones
+  int new_reads_ = 0;        // added by the last poll
   bool is_turn_scheduled_ = false;
 };
 
