@@ -111,7 +111,11 @@ func (d *differential) acquire(name string, lease int64, m method, request proto
 	r, key, queue := d.route(), fmt.Appendf(nil, "%s/%x", name, lease), d.queue(name)
 	timeToLive := d.sides[0].call(route{over: overGRPC}, timeToLiveMethod, &pb.LeaseTimeToLiveRequest{ID: lease})
 	isQueued := d.hasKey(d.sides[0], key)
-	if len(queue) == 0 || string(queue[0].Key) == string(key) || !isQueued && first[*pb.LeaseTimeToLiveResponse](timeToLive).GetTTL() < 0 {
+	lacksLease := first[*pb.LeaseTimeToLiveResponse](timeToLive).GetTTL() < 0
+	if m == campaignMethod && isQueued && lacksLease {
+		return // both fail, but etcd also deletes the key, which another call has written
+	}
+	if len(queue) == 0 || string(queue[0].Key) == string(key) || !isQueued && lacksLease {
 		d.compare(r, m, request)
 		return
 	} else if isQueued {
