@@ -31,7 +31,7 @@ class PeerCalls {
     return client_.Call(to.address.host, to.address.port, path, request.SerializeAsString(),
                         timeout,
                         [this, to, done = std::move(done)](http::GrpcClient::Result result) {
-                          absl::StatusOr<Response> response(absl::in_place);
+                          absl::StatusOr<Response> response = Response();
                           if (absl::Status status = Read(to, result, *response); !status.ok()) {
                             response = std::move(status);
                           }
