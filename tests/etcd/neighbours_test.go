@@ -58,7 +58,7 @@ func TestSimultaneousSmallListsAllSucceed(t *testing.T) {
 func TestAQuietTenantDoesNotQueueBehindLargePuts(t *testing.T) {
 	t.Parallel()
 	c, ctx := cluster.Start(t, cluster.Options{Flags: patientFlags}), bounded(t)
-	quiet, client := costly.NewQuiet(ctx, t, c, time.Minute), c.Client(clientv3.Config{})
+	quiet, client := costly.NewQuiet(ctx, t, c.Client(costly.QuietLogin(c)), time.Minute), c.Client(clientv3.Config{})
 	const callers, putsEach = 12, 4
 	var isOver atomic.Bool
 	var quietPuts int

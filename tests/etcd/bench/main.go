@@ -127,6 +127,10 @@ func usageError(format string, args ...any) {
 }
 
 func main() {
+	if login := os.Getenv(quietVariable); login != "" {
+		runQuietClient(login)
+		return
+	}
 	flag.StringVar(&cluster.EtcdPrograms, "etcd-bin", "", "the directory of etcd (default: etcd-tools in -bin)")
 	flag.Parse()
 	cluster.EtcdPrograms = cmp.Or(cluster.EtcdPrograms, *bin+"/etcd-tools")

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -69,30 +68,6 @@ func (t *trial) flood() {
 				}
 			}
 		})
-	}
-}
-
-// beside measures a quiet client with a lease of 3 s while `disturb` runs. On Kvorum, it has a tenant of its own.
-func (t *trial) beside(disturb func()) []metric {
-	quiet := costly.NewQuiet(t.ctx, t, t.Cluster, 3*time.Second)
-	var done atomic.Bool
-	go func() {
-		disturb()
-		done.Store(true)
-	}()
-	var latencies []time.Duration
-	failures := 0
-	for len(latencies) == 0 || !done.Load() {
-		start := time.Now()
-		if quiet.Put(t.ctx) != nil {
-			failures++
-		}
-		latencies = append(latencies, time.Since(start))
-	}
-	slices.Sort(latencies)
-	return []metric{
-		{"median ms", milliseconds(latencies[len(latencies)/2])}, {"p99 ms", milliseconds(latencies[len(latencies)*99/100])},
-		{"longest write ms", milliseconds(latencies[len(latencies)-1])}, {"failed writes", float64(failures)},
 	}
 }
 

@@ -14,14 +14,17 @@ type Quiet struct {
 	lease  clientv3.LeaseID
 }
 
-// NewQuiet creates the client and its lease. On Kvorum, it gets a tenant of its own.
-func NewQuiet(ctx context.Context, t cluster.TB, c *cluster.Cluster, ttl time.Duration) *Quiet {
-	var login clientv3.Config
-	if !c.Etcd {
-		c.CreateTenant("quiet", "User:quiet", "--password-file", c.File("password", password))
-		login = clientv3.Config{Username: "quiet", Password: password, Endpoints: cluster.URLs(c.MembersOf("quiet")...)}
+// QuietLogin returns the configuration of the quiet client. On Kvorum, it creates a tenant for it.
+func QuietLogin(c *cluster.Cluster) clientv3.Config {
+	if c.Etcd {
+		return clientv3.Config{Endpoints: cluster.URLs(c.Members...)}
 	}
-	client := c.Client(login)
+	c.CreateTenant("quiet", "User:quiet", "--password-file", c.File("password", password))
+	return clientv3.Config{Username: "quiet", Password: password, Endpoints: cluster.URLs(c.MembersOf("quiet")...)}
+}
+
+// NewQuiet grants the lease, and keeps it alive until ctx ends.
+func NewQuiet(ctx context.Context, t cluster.TB, client *clientv3.Client, ttl time.Duration) *Quiet {
 	lease, err := client.Grant(ctx, int64(ttl.Seconds()))
 	cluster.Must(t, err)
 	_, err = client.KeepAlive(ctx, lease.ID)

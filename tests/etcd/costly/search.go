@@ -56,7 +56,7 @@ func (s *Search) round(state Load, calls []Load, random *rand.Rand) (found []Fin
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 		defer cancel()
 		a := &arena{Cluster: cluster.StartRelease(t, cluster.Options{Flags: s.Flags}), t: t, ctx: ctx}
-		a.quiet, a.epoch = NewQuiet(ctx, t, a.Cluster, s.QuietTTL), a.Leader().AwaitMetrics().Sum("kvorum_raft_epoch")
+		a.quiet, a.epoch = NewQuiet(ctx, t, a.Client(QuietLogin(a.Cluster)), s.QuietTTL), a.Leader().AwaitMetrics().Sum("kvorum_raft_epoch")
 		choices := chooser{given: state, made: Load{}, random: random, scale: s.Scale}
 		a.tenant = newTenant(ctx, a.Cluster, choices)
 		if a.tenant.Problem != nil {
