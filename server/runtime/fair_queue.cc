@@ -33,7 +33,7 @@ void FairQueue::Push(TimePoint now, uint64_t owner, Task task) {
   flow.owner = owner;
   flow.tasks.push_back(std::move(task));
   ++size_;
-  if (flow.tasks.size() == 1) {
+  if (flow.tasks.size() == 1 && &flow != running_) {
     MakeReady(flow);
   }
 }

@@ -51,7 +51,6 @@ struct Context {
 
   // Makes sure that the turn ends soon, which sends the queued requests and runs scheduled calls.
   void RequestTurnEnd();
-  void EndTurn();
 
   Host& host;
   Random random;
@@ -78,6 +77,8 @@ struct Context {
   std::function<std::shared_ptr<Call>(const CallHead&, Grant, CallSink&)> open;
 
  private:
+  void EndTurn();
+
   bool is_turn_end_posted_ = false;
 };
 

@@ -181,7 +181,7 @@ void Front::OnFacts(std::vector<Fact> facts) {
       OnBarrier(*barrier);
     }
   }
-  context_->EndTurn();
+  context_->RequestTurnEnd();
 }
 
 void Front::OnBarrier(const BarrierFinished& finished) {

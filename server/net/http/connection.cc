@@ -10,11 +10,11 @@
 namespace kvorum::http {
 
 Connection::Connection(asio::ip::tcp::socket socket, SslHandle tls, Session::Context context,
-                       Buffers& buffers, ReadQueue& reads, Callbacks callbacks)
+                       Buffers& buffers, TurnQueue& turns, Callbacks callbacks)
     : stream_(std::move(socket), std::move(tls)),
       context_(std::move(context)),
       buffers_(buffers),
-      reads_(reads),
+      turns_(turns),
       callbacks_(std::move(callbacks)) {
   context_.on_output = [this] { ScheduleFlush(); };
   stream_.EnableDuplex(kMaxUnsentBytes);
@@ -37,12 +37,15 @@ void Connection::OnReady() {
   QueueRead();
 }
 
+uint64_t Connection::owner() const {
+  const Attachment& attachment = *context_.peer.attachment;
+  return attachment != nullptr ? reinterpret_cast<uintptr_t>(attachment.get())
+                               : static_cast<uint32_t>(context_.peer.port);
+}
+
 void Connection::QueueRead() {
   is_reading_ = true;
-  const Attachment& attachment = *context_.peer.attachment;
-  const uint64_t owner = attachment != nullptr ? reinterpret_cast<uintptr_t>(attachment.get())
-                                               : static_cast<uint32_t>(context_.peer.port);
-  reads_.Add(owner, last_input_, [this, self = shared_from_this()](Now) { Read(); });
+  turns_.AddRead(owner(), last_input_, [self = shared_from_this()](Now) { self->Read(); });
 }
 
 void Connection::Read() {
@@ -93,9 +96,9 @@ void Connection::ScheduleFlush() {
   if (!stream_.is_open() || std::exchange(is_flush_scheduled_, true)) {
     return;
   }
-  asio::post(stream_.executor(), [this, self = shared_from_this()] {
-    is_flush_scheduled_ = false;
-    Flush();
+  turns_.AddWrite(owner(), [self = shared_from_this()](Now) {
+    self->is_flush_scheduled_ = false;
+    self->Flush();
   });
 }
 
@@ -147,7 +150,7 @@ bool Connection::Write() {
     is_blocked_ = true;
     stream_.WaitToWrite([this, self = shared_from_this()](bool ok) {
       is_blocked_ = false;
-      ok ? Flush() : Close("");
+      ok ? ScheduleFlush() : Close("");
     });
   } else if (may_have_more) {
     ScheduleFlush();

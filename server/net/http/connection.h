@@ -8,15 +8,15 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "server/net/http/read_queue.h"
 #include "server/net/http/session.h"
+#include "server/net/http/turn_queue.h"
 #include "server/net/stream.h"
 
 namespace kvorum::http {
 
-// Moves bytes between one socket and its Session. In one turn of the loop it reads at most once and
-// writes at most once, so that responses share system calls and connections take turns. Pending
-// operations share its ownership. Only the server's loop may use it.
+// Moves bytes between one socket and its Session. Each read and each write is a step in the
+// TurnQueue, so that responses share system calls and connections take turns. Pending operations
+// share its ownership. Only the server's loop may use it.
 class Connection : public std::enable_shared_from_this<Connection> {
  public:
   // Shared by all connections of a loop, so that an idle connection holds no buffer.
@@ -37,7 +37,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   // `tls` is null for plaintext.
   Connection(asio::ip::tcp::socket socket, SslHandle tls, Session::Context context,
-             Buffers& buffers, ReadQueue& reads, Callbacks callbacks);
+             Buffers& buffers, TurnQueue& turns, Callbacks callbacks);
 
   void Start();
   void Tick(TimePoint now);
@@ -53,8 +53,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   const net::Stream& stream() const { return stream_; }
 
  private:
-  using Input = ReadQueue::Input;
+  using Input = TurnQueue::Input;
 
+  // Returns the key under which the connection shares its time with others.
+  uint64_t owner() const;
   void OnReady();
   void QueueRead();
   void Read();
@@ -70,7 +72,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   net::Stream stream_;
   Session::Context context_;
   Buffers& buffers_;
-  ReadQueue& reads_;
+  TurnQueue& turns_;
   const Callbacks callbacks_;
   std::unique_ptr<Session> session_;  // null until the protocol is known, and after the end
   std::string first_bytes_;           // too few to tell the protocol
@@ -78,7 +80,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::string problem_;
   size_t reserved_bytes_ = 0;
   Input last_input_ = Input::kNone;
-  bool is_reading_ = false;  // it waits for input, or in `reads_`
+  bool is_reading_ = false;  // it waits for input, or in `turns_`
   bool is_flush_scheduled_ = false;
   bool is_blocked_ = false;  // a write waits for the socket
   bool has_ended_ = false;   // the session is over, and input is discarded

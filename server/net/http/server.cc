@@ -69,7 +69,7 @@ class Server::Loop {
       sigset_t broken_pipe{};  // OpenSSL writes without MSG_NOSIGNAL
       sigaddset(&broken_pipe, SIGPIPE);
       ::pthread_sigmask(SIG_BLOCK, &broken_pipe, nullptr);
-      io_.run();
+      Run();
     });
   }
 
@@ -137,7 +137,14 @@ class Server::Loop {
     thread_.join();
   }
 
-  void Post(Task task) { asio::post(io_, std::move(task)); }
+  void Post(Task task) {
+    if (running_here == this) {
+      turns_.AddTask(std::move(task));
+    } else {
+      asio::post(io_,
+                 [this, task = std::move(task)]() mutable { turns_.AddTask(std::move(task)); });
+    }
+  }
 
   void RunAfter(Duration delay, Task task) {
     auto timer = std::make_unique<asio::steady_timer>(io_, delay);
@@ -174,6 +181,20 @@ class Server::Loop {
     bool is_ready = false;  // the TLS handshake is complete
   };
   using ClientPosition = std::list<Client>::iterator;
+
+  static inline thread_local const Loop* running_here = nullptr;
+
+  // Asio's handlers only queue the work, so a turn begins with all the sockets that are ready.
+  void Run() {
+    running_here = this;
+    while (!io_.stopped()) {
+      if (turns_.empty()) {
+        io_.run_one();
+      }
+      io_.poll();
+      turns_.RunTurn();
+    }
+  }
 
   // Runs on the acceptor's thread.
   void OnAccepted(int fd, Handler& handler) {
@@ -251,7 +272,7 @@ class Server::Loop {
         Session::Context{.handler = handler,
                          .limits = options_.limits,
                          .peer = {.address = at->address, .port = at->rules->port.label}},
-        buffers_, reads_,
+        buffers_, turns_,
         Connection::Callbacks{
             .on_ready = [this, at](Peer& peer) { return Identify(*at, peer); },
             .reserve = [this, at](size_t bytes) { return Reserve(*at, bytes); },
@@ -360,7 +381,7 @@ class Server::Loop {
   net::Admission admission_;
   Connection::Buffers buffers_;
   asio::io_context io_{1};
-  ReadQueue reads_{io_};
+  TurnQueue turns_;
   asio::steady_timer tick_timer_{io_};
   ListeningSockets main_sockets_;
   std::map<uint16_t, OpenPort> ports_;  // that are served, by number
