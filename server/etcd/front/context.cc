@@ -34,7 +34,7 @@ void Context::RequestTurnEnd() {
 }
 
 void Context::EndTurn() {
-  if (scheduler.Run()) {
+  if (scheduler.Run(host)) {
     RequestTurnEnd();
   }
   leases.Flush();

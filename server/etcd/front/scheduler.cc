@@ -1,5 +1,6 @@
 #include "server/etcd/front/scheduler.h"
 
+#include <chrono>
 #include <utility>
 
 namespace kvorum::etcd {
@@ -10,9 +11,11 @@ void Scheduler::Add(TenantId tenant, std::shared_ptr<Task> task) {
   }
 }
 
-bool Scheduler::Run() {
+bool Scheduler::Run(Host& host) {
   constexpr int64_t kSlicesPerTurn = 4;
   constexpr int64_t kUnitsPerStep = 8;
+  // A unit takes several times as long if its bytes are converted to JSON.
+  const TimePoint end = host.ReadClock().now + std::chrono::milliseconds(1);
   for (int64_t left = kSlicesPerTurn * slice_; left > 0 && !queues_.empty();) {
     auto queue = queues_.upper_bound(last_);
     queue = queue == queues_.end() ? queues_.begin() : queue;
@@ -28,7 +31,7 @@ bool Scheduler::Run() {
     if (queue->second.empty()) {
       queues_.erase(queue);
     }
-    left -= slice_ - budget;
+    left = host.ReadClock().now < end ? left - (slice_ - budget) : 0;
   }
   return !queues_.empty();
 }

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 
+#include "server/etcd/front/ports.h"
 #include "server/metadata/tenants/tenants_image.h"
 
 namespace kvorum::etcd {
@@ -32,8 +33,8 @@ class Scheduler {
 
   // Does nothing if the task is already scheduled.
   void Add(TenantId tenant, std::shared_ptr<Task> task);
-  // Runs tasks for about a millisecond's worth of work. Returns true if some remain.
-  bool Run();
+  // Runs a few slices, and begins none after a millisecond. Returns true if some remain.
+  bool Run(Host& host);
 
  private:
   const int64_t slice_;
