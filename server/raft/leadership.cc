@@ -224,6 +224,7 @@ void PollLeader(RaftState& state) {
     return;
   }
   SendBegins(state, leader);
+  PollRound(state);
   if (state.waiting_fetches.next_deadline() <= now) {
     ForgetSilentObservers(state, leader);
     WakeFetches(state, [&](const WaitingFetch& fetch) { return fetch.deadline <= now; });
@@ -234,7 +235,7 @@ TimePoint LeaderDeadline(const RaftState& state) {
   const auto& leader = std::get<Leader>(state.role);
   TimePoint earliest =
       std::min({CheckQuorumDeadline(state, leader), state.waiting_fetches.next_deadline(),
-                MembershipDeadline(leader), HandOverDeadline(state)});
+                MembershipDeadline(leader), HandOverDeadline(state), SpareRoundDeadline(state)});
   for (const auto& [id, voter] : Voters(state).voters()) {
     if (id != state.config.self.node_id) {
       earliest = std::min(earliest, NextBegin(state, leader, voter));

@@ -47,6 +47,8 @@ inline constexpr Duration kCampaignJitter = std::chrono::milliseconds(5);
 // was committed. It then lets a commit wait for the next append, for the delay at most.
 inline constexpr int kBusyAppends = 8;
 inline constexpr Duration kCommitNewsDelay = std::chrono::milliseconds(1);
+// The spare voters get a round of reads only if it is still unconfirmed after this time.
+inline constexpr Duration kSpareRoundDelay = std::chrono::milliseconds(5);
 
 // Longest list of voters, by the limit on successors.
 inline constexpr size_t kMaxVoters = kMaxPreferredCandidates;
@@ -142,6 +144,8 @@ struct Leader {
   TimePoint write_done_at;              // when its disk last completed a write
   std::optional<TimePoint> outrun_at;   // when a majority synced all that its disk is writing
   int prompt_appends = 0;               // in a row; see kBusyAppends
+  std::set<NodeId> spare_voters;        // that the last round was confirmed without (raft rule C8)
+  TimePoint round_started_at;
 };
 
 // Led this epoch and does no more: it must not issue its offsets twice (raft rule E4).

@@ -37,20 +37,62 @@ bool IsMajorityWith(const RaftState& state, const AskingFollower& follower) {
          IsAcceptedProcess(state, follower.key, follower.start);
 }
 
+void SendRound(RaftState& state) {
+  WakeFetches(state, [&](const WaitingFetch& fetch) { return NeedsRound(state, fetch); });
+}
+
+void StartRound(RaftState& state, Leader& leader, bool asks_all) {
+  ++state.round;
+  leader.round_started_at = state.now.now;
+  if (asks_all) {
+    leader.spare_voters.clear();
+  }
+  SendRound(state);
+}
+
+void CountEchoes(const RaftState& state, Leader& leader) {
+  const uint64_t echoed = MajorityRound(state, leader);
+  if (echoed <= leader.confirmed_round) {
+    return;
+  }
+  leader.confirmed_round = echoed;
+  leader.spare_voters.clear();
+  for (const auto& [id, voter] : Voters(state).voters()) {
+    const auto it = leader.progress.find(voter.key);
+    if (it != leader.progress.end() && it->second.round() < echoed) {
+      leader.spare_voters.insert(id);
+    }
+  }
+}
+
 // Reads that come while a round is under way share the next one, so rounds batch by themselves.
 void MaybeBeginRound(RaftState& state, Leader& leader) {
   const bool is_wanted = !leader.reads.empty() && leader.reads.back().round > state.round;
   if (!is_wanted || leader.confirmed_round < state.round) {
     return;
   }
-  BeginRound(state);
+  // A voter that syncs does not fetch, so any of them can be the first while records are in flight.
+  StartRound(state, leader, /*asks_all=*/leader.high_watermark != state.log.end());
 }
 
 }  // namespace
 
 void BeginRound(RaftState& state) {
-  ++state.round;
-  WakeFetches(state, [&](const WaitingFetch& fetch) { return NeedsRound(state, fetch); });
+  StartRound(state, std::get<Leader>(state.role), /*asks_all=*/true);
+}
+
+TimePoint SpareRoundDeadline(const RaftState& state) {
+  const auto& leader = std::get<Leader>(state.role);
+  const bool is_pending = !leader.reads.empty() && leader.confirmed_round < state.round &&
+                          !leader.spare_voters.empty();
+  return is_pending ? leader.round_started_at + kSpareRoundDelay : kNever;
+}
+
+void PollRound(RaftState& state) {
+  if (SpareRoundDeadline(state) <= state.now.now) {
+    std::get<Leader>(state.role).spare_voters.clear();
+    SendRound(state);
+  }
 }
 
 void OnConfirmLeadership(RaftState& state, const ConfirmLeadership& event) {
@@ -77,7 +119,7 @@ void MaybeConfirmReads(RaftState& state) {
     return;
   }
   MaybeBeginRound(state, leader);
-  leader.confirmed_round = std::max(leader.confirmed_round, MajorityRound(state, leader));
+  CountEchoes(state, leader);
   // Until a record of this epoch is committed, older committed ones may be unknown (Raft §8).
   std::optional<Offset> committed = leader.high_watermark;
   KVORUM_MUTANT(R05, committed = state.high_watermark);
@@ -92,6 +134,7 @@ void MaybeConfirmReads(RaftState& state) {
 bool NeedsRound(const RaftState& state, const WaitingFetch& fetch) {
   const auto& leader = std::get<Leader>(state.role);
   return fetch.round < state.round && leader.confirmed_round < state.round &&
+         !leader.spare_voters.contains(fetch.replica.node_id) &&
          Voters(state).Contains(fetch.replica);
 }
 

@@ -21,4 +21,9 @@ void MaybeConfirmReads(RaftState& state);
 // REQUIRES: Leader.
 bool NeedsRound(const RaftState& state, const WaitingFetch& fetch);
 
+// Returns when the spare voters are due to get the round under way, or kNever (raft rule C8).
+TimePoint SpareRoundDeadline(const RaftState& state);
+// Sends them that round if it is due. REQUIRES: Leader, for both.
+void PollRound(RaftState& state);
+
 }  // namespace kvorum::raft

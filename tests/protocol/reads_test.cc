@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <utility>
+
 #include "server/raft/raft_state.h"
 #include "tests/protocol/raft_cluster.h"
 #include "tests/protocol/raft_harness.h"
@@ -57,6 +59,39 @@ TEST(ReadsTest, NewRoundWakesWaitingFetchesOfVoters) {
   ASSERT_TRUE(answer.has_value());
   EXPECT_EQ(std::get<FetchResponse>(*answer).round, 1u);
   EXPECT_FALSE(node.TakeReply(observer).has_value());
+}
+
+// Confirms one read through voter 2. Returns the parked fetches of the voters 2 and 3.
+std::pair<RequestToken, RequestToken> ConfirmThroughVoter2(TestNode& node) {
+  Read(node, 1);
+  const RequestToken first = node.Receive(Echo(node, 2, 1));
+  const RequestToken spare = node.Receive(Echo(node, 3, 1));
+  EXPECT_THAT(node.TakeReads(), SizeIs(1));
+  return {first, spare};
+}
+
+TEST(ReadsTest, RoundSkipsTheVoterThatThePreviousOneDidNotNeed) {
+  TestNode node = CommittedLeader();
+  const auto [first, spare] = ConfirmThroughVoter2(node);
+  Read(node, 2);
+  EXPECT_TRUE(node.TakeReply(first).has_value());
+  node.Receive(Echo(node, 2, 2));
+  EXPECT_THAT(node.TakeReads(), SizeIs(1));
+  node.RunFor(kSpareRoundDelay);
+  EXPECT_FALSE(node.TakeReply(spare).has_value());
+}
+
+TEST(ReadsTest, SpareVoterTakesOverFromOneThatFails) {
+  TestNode node = CommittedLeader();
+  const auto [first, spare] = ConfirmThroughVoter2(node);
+  Read(node, 2);
+  EXPECT_FALSE(node.TakeReply(spare).has_value());
+  node.RunFor(kSpareRoundDelay);
+  EXPECT_TRUE(node.TakeReply(spare).has_value());
+  const RequestToken next = node.Receive(Echo(node, 3, 2));
+  EXPECT_THAT(node.TakeReads(), SizeIs(1));
+  Read(node, 3);
+  EXPECT_TRUE(node.TakeReply(next).has_value());
 }
 
 TEST(ReadsTest, ReadsDuringARoundShareTheNextOne) {
