@@ -10,9 +10,10 @@
 #include "server/base/budget.h"
 #include "server/base/random.h"
 #include "server/etcd/front/access.h"
+#include "server/etcd/front/background_jobs.h"
 #include "server/etcd/front/barrier_rounds.h"
 #include "server/etcd/front/member.h"
-#include "server/etcd/front/password_checks.h"
+#include "server/etcd/front/password_verifier.h"
 #include "server/etcd/front/pending_writes.h"
 #include "server/etcd/front/ports.h"
 #include "server/etcd/front/scheduler.h"
@@ -56,7 +57,8 @@ struct Context {
   Random random;
   Member member;
   Access access{member};
-  PasswordChecks passwords{host};
+  BackgroundJobs hashing{host};
+  const std::shared_ptr<PasswordVerifier> verifier = std::make_shared<PasswordVerifier>();
   // The tenant is the owner in these, and the address is for callers without one.
   Budget call_budget;
   Budget response_budget;

@@ -272,8 +272,10 @@ void FrontCall::AskLease(tenants::LeaseId lease, bool renews,
 
 void FrontCall::HashPassword(TenantId tenant, std::function<bool(PasswordVerifier&)> work,
                              std::function<void(bool)> then) {
-  context_.passwords.Add(tenant,
-                         {{shared_from_this(), &has_ended_}, std::move(work), std::move(then)});
+  context_.hashing.Add(
+      tenant, {{shared_from_this(), &has_ended_},
+               [verifier = context_.verifier, work = std::move(work)] { return work(*verifier); },
+               std::move(then)});
 }
 
 // A client whose anonymous access has just ended must learn that it needs a login.

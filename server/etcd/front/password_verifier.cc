@@ -1,8 +1,8 @@
-#include "server/etcd/front/password_checks.h"
+#include "server/etcd/front/password_verifier.h"
 
 #include <crypt.h>
 
-#include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "client/common/scram/scram.h"
@@ -42,41 +42,6 @@ bool PasswordVerifier::Verify(const v1::TenantBinding::Password& stored,
   }
   verified_.insert(std::move(digest));
   return true;
-}
-
-void PasswordChecks::Add(TenantId tenant, Job job) {
-  lines_.try_emplace(tenant, Line{{}, least_used_}).first->second.jobs.push_back(std::move(job));
-  StartNext();
-}
-
-void PasswordChecks::StartNext() {
-  while (!is_busy_ && !lines_.empty()) {
-    const auto line =
-        std::ranges::min_element(lines_, {}, [](const auto& entry) { return entry.second.used; });
-    least_used_ = line->second.used;
-    std::deque<Job>& jobs = line->second.jobs;
-    while (!jobs.empty() && jobs.front().is_cancelled->is_set()) {
-      jobs.pop_front();
-    }
-    if (jobs.empty()) {
-      lines_.erase(line);
-      continue;
-    }
-    Job job = std::move(jobs.front());
-    jobs.pop_front();
-    is_busy_ = true;
-    host_.RunInBackground(
-        [verifier = verifier_, work = std::move(job.work)] { return work(*verifier); },
-        [this, line, start = host_.ReadClock().now, is_cancelled = std::move(job.is_cancelled),
-         done = std::move(job.done)](bool result) {
-          line->second.used += host_.ReadClock().now - start;
-          is_busy_ = false;
-          if (!is_cancelled->is_set()) {
-            done(result);
-          }
-          StartNext();
-        });
-  }
 }
 
 }  // namespace kvorum::etcd
