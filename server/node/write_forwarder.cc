@@ -8,11 +8,13 @@
 #include "server/base/mutants.h"
 #include "server/commands/tenants/tenant_ports.h"
 #include "server/controller/tenants/tenant_duty.h"
+#include "server/node/write_weight.h"
 
 namespace kvorum {
 namespace {
 
 constexpr size_t kMaxBatchesInFlight = 4;
+// All bytes in this file are weights. See WeightOf.
 constexpr size_t kMaxForwardedBytes = size_t{4} << 20;  // of one batch
 constexpr int kMaxForwardedWrites = 1'000;              // of one batch
 // The log is a queue, so other tenants wait behind these bytes. More would not raise the rate,
@@ -53,7 +55,7 @@ void WriteForwarder::Submit(Now now, std::vector<ForwardedWrite> writes) {
       continue;
     }
     const TenantId tenant(write.write.tenant_id());
-    const size_t bytes = write.write.ByteSizeLong();
+    const size_t bytes = WeightOf(write.write);
     flows_[tenant].queued.push_back(
         {std::move(write), tenant, bytes, now.now + ForwardedWrite::kTimeout});
   }
