@@ -1,7 +1,6 @@
 #include "server/etcd/gateway/json_reader.h"
 
 #include <fmt/format.h>
-#include <google/protobuf/arena.h>
 #include <google/protobuf/descriptor.h>
 #include <simdjson.h>
 
@@ -10,10 +9,13 @@
 #include <cstdint>
 #include <optional>
 #include <utility>
+#include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
+#include "client/common/text/wire_format.h"
 #include "server/base/status_macros.h"
 
 namespace kvorum::etcd {
@@ -123,72 +125,6 @@ std::optional<Integer> IntegerOf(const Json& value) {
                                                                   : std::nullopt;
 }
 
-// Returns a string, which for a field of bytes is in either alphabet of base64.
-std::optional<std::string> TextOf(const Json& value, const FieldDescriptor& field) {
-  if (!value.is_string()) {
-    return std::nullopt;
-  }
-  const std::string_view text = value.get_string().value();
-  if (field.type() != FieldDescriptor::TYPE_BYTES) {
-    return std::string(text);
-  }
-  std::string bytes;
-  return absl::Base64Unescape({text.data(), text.size()}, &bytes) ||
-                 absl::WebSafeBase64Unescape({text.data(), text.size()}, &bytes)
-             ? std::optional(std::move(bytes))
-             : std::nullopt;
-}
-
-absl::Status ReadObject(const Json& object, Message& message);
-
-// Sets a singular field, or adds one element to a repeated one.
-absl::Status ReadValue(const Json& value, const FieldDescriptor& field, Message& message) {
-  using R = google::protobuf::Reflection;
-  const R& reflection = *message.GetReflection();
-  const auto store = [&](auto read, auto set, auto add, std::string_view problem) {
-    if (!read.has_value()) {
-      return InvalidField(field, problem);
-    }
-    (reflection.*(field.is_repeated() ? add : set))(&message, &field, *std::move(read));
-    return absl::OkStatus();
-  };
-  switch (field.cpp_type()) {
-    case FieldDescriptor::CPPTYPE_INT64:
-      return store(IntegerOf<int64_t>(value), &R::SetInt64, &R::AddInt64,
-                   "must be a 64-bit integer");
-    case FieldDescriptor::CPPTYPE_UINT64:
-      return store(IntegerOf<uint64_t>(value), &R::SetUInt64, &R::AddUInt64,
-                   "must be an unsigned 64-bit integer");
-    case FieldDescriptor::CPPTYPE_BOOL:
-      return store(value.is_bool() ? std::optional(value.get_bool().value()) : std::nullopt,
-                   &R::SetBool, &R::AddBool, "must be true or false");
-    case FieldDescriptor::CPPTYPE_STRING: {
-      using Setter = void (R::*)(Message*, const FieldDescriptor*, std::string) const;
-      return store(TextOf(value, field), Setter{&R::SetString}, Setter{&R::AddString},
-                   field.type() == FieldDescriptor::TYPE_BYTES ? "must be a string in base64"
-                                                               : "must be a string");
-    }
-    case FieldDescriptor::CPPTYPE_ENUM: {
-      if (!value.is_string()) {
-        return store(IntegerOf<int>(value), &R::SetEnumValue, &R::AddEnumValue,
-                     "must be a name or a number");
-      }
-      const auto* known =
-          field.enum_type()->FindValueByName(std::string(value.get_string().value()));
-      return known == nullptr ? absl::OkStatus()
-                              : store(std::optional(known), &R::SetEnum, &R::AddEnum, "");
-    }
-    case FieldDescriptor::CPPTYPE_MESSAGE:
-      if (!value.is_object()) {
-        return InvalidField(field, "must be an object");
-      }
-      return ReadObject(value, field.is_repeated() ? *reflection.AddMessage(&message, &field)
-                                                   : *reflection.MutableMessage(&message, &field));
-    default:
-      return InvalidField(field, "has a type that etcd's schema does not use");
-  }
-}
-
 const FieldDescriptor* FindField(const google::protobuf::Descriptor& type, std::string_view name) {
   for (int i = 0; i < type.field_count(); ++i) {
     if (type.field(i)->name() == name || type.field(i)->json_name() == name) {
@@ -198,35 +134,165 @@ const FieldDescriptor* FindField(const google::protobuf::Descriptor& type, std::
   return nullptr;
 }
 
-absl::Status ReadObject(const Json& object, Message& message) {
-  const google::protobuf::Descriptor& type = *message.GetDescriptor();
-  const google::protobuf::Reflection& reflection = *message.GetReflection();
-  for (const auto [name, value] : object.get_object().value()) {
-    const FieldDescriptor* field = FindField(type, name);
-    if (field == nullptr) {
-      continue;
+// Encodes JSON objects without building their messages, which would take three times as long.
+// NOLINTBEGIN(misc-no-recursion): JsonSplitter limits the depth.
+class WireEncoder {
+ public:
+  absl::Status AddFields(const Json& object, const google::protobuf::Descriptor& type) {
+    absl::InlinedVector<std::pair<const FieldDescriptor*, Json>, 8> fields;
+    for (const auto [name, value] : object.get_object().value()) {
+      const FieldDescriptor* field = FindField(type, name);
+      // The last value of a name counts.
+      fields.erase(std::ranges::remove(fields, field, [](auto& one) { return one.first; }).begin(),
+                   fields.end());
+      if (field == nullptr || value.is_null()) {
+        continue;
+      }
+      const auto* oneof = field->containing_oneof();
+      if (oneof != nullptr && std::ranges::any_of(fields, [oneof](const auto& one) {
+            return one.first->containing_oneof() == oneof;
+          })) {
+        return InvalidField(*field, "excludes another field that the request sets");
+      }
+      fields.emplace_back(field, value);
     }
-    reflection.ClearField(&message, field);  // the last value of a name counts
-    if (value.is_null()) {
-      continue;
+    for (const auto& [field, value] : fields) {
+      KVORUM_RETURN_IF_ERROR(field->is_repeated() ? AddList(value, *field) : Add(value, *field));
     }
-    const auto* oneof = field->containing_oneof();
-    if (oneof != nullptr && reflection.HasOneof(message, oneof)) {
-      return InvalidField(*field, "excludes another field that the request sets");
+    return absl::OkStatus();
+  }
+
+  std::string Finish() && {
+    if (nested_.empty()) {
+      return std::move(body_);
     }
-    if (!field->is_repeated()) {
-      KVORUM_RETURN_IF_ERROR(ReadValue(value, *field, message));
-      continue;
+    std::string message;
+    message.reserve(size());
+    size_t copied = 0;
+    for (const Nested& nested : nested_) {
+      message.append(body_, copied, nested.position - copied);
+      wire_format::AppendLength(nested.field, nested.size, message);
+      copied = nested.position;
     }
-    if (!value.is_array()) {
-      return InvalidField(*field, "must be a list");
+    message.append(body_, copied);
+    return message;
+  }
+
+ private:
+  // The tag and the length of a nested message are inserted at the end, so that no byte is copied
+  // once for each level.
+  struct Nested {
+    size_t position = 0;  // in `body_`
+    int field = 0;
+    size_t size = 0;
+  };
+
+  size_t size() const { return body_.size() + inserted_bytes_; }
+
+  // Like protobuf, the encoder omits the default value of other fields.
+  static bool KeepsDefault(const FieldDescriptor& field) {
+    return field.is_repeated() || field.has_presence();
+  }
+
+  absl::Status AddList(const Json& list, const FieldDescriptor& field) {
+    if (!list.is_array()) {
+      return InvalidField(field, "must be a list");
     }
-    for (const Json element : value.get_array().value()) {
-      KVORUM_RETURN_IF_ERROR(ReadValue(element, *field, message));
+    for (const Json element : list.get_array().value()) {
+      KVORUM_RETURN_IF_ERROR(Add(element, field));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Add(const Json& value, const FieldDescriptor& field) {
+    switch (field.type()) {
+      case FieldDescriptor::TYPE_INT64:
+        return AddNumber(IntegerOf<int64_t>(value), field, "must be a 64-bit integer");
+      case FieldDescriptor::TYPE_UINT64:
+        return AddNumber(IntegerOf<uint64_t>(value), field, "must be an unsigned 64-bit integer");
+      case FieldDescriptor::TYPE_BOOL:
+        return AddNumber(value.is_bool() ? std::optional(value.get_bool().value()) : std::nullopt,
+                         field, "must be true or false");
+      case FieldDescriptor::TYPE_ENUM:
+        return AddEnum(value, field);
+      case FieldDescriptor::TYPE_STRING:
+        return AddText(value.is_string() ? std::optional(value.get_string().value()) : std::nullopt,
+                       field, "must be a string");
+      case FieldDescriptor::TYPE_BYTES:
+        return AddText(DecodeBase64(value), field, "must be a string in base64");
+      case FieldDescriptor::TYPE_MESSAGE:
+        return AddMessage(value, field);
+      default:
+        return InvalidField(field, "has a type that etcd's schema does not use");
     }
   }
-  return absl::OkStatus();
-}
+
+  template <typename Number>
+  absl::Status AddNumber(std::optional<Number> number, const FieldDescriptor& field,
+                         std::string_view problem) {
+    if (!number.has_value()) {
+      return InvalidField(field, problem);
+    }
+    if (*number != Number() || KeepsDefault(field)) {
+      wire_format::AppendTagged(field.number(), wire_format::kVarint,
+                                static_cast<uint64_t>(*number), body_);
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status AddEnum(const Json& value, const FieldDescriptor& field) {
+    if (!value.is_string()) {
+      return AddNumber(IntegerOf<int>(value), field, "must be a name or a number");
+    }
+    const auto* known = field.enum_type()->FindValueByName(std::string(value.get_string().value()));
+    return known == nullptr ? absl::OkStatus()
+                            : AddNumber(std::optional(known->number()), field, "");
+  }
+
+  absl::Status AddText(std::optional<std::string_view> text, const FieldDescriptor& field,
+                       std::string_view problem) {
+    if (!text.has_value()) {
+      return InvalidField(field, problem);
+    }
+    if (!text->empty() || KeepsDefault(field)) {
+      wire_format::AppendBytes(field.number(), *text, body_);
+    }
+    return absl::OkStatus();
+  }
+
+  // Accepts both alphabets. The result is valid until the next call.
+  std::optional<std::string_view> DecodeBase64(const Json& value) {
+    if (!value.is_string()) {
+      return std::nullopt;
+    }
+    const std::string_view text = value.get_string().value();
+    return absl::Base64Unescape({text.data(), text.size()}, &decoded_) ||
+                   absl::WebSafeBase64Unescape({text.data(), text.size()}, &decoded_)
+               ? std::optional<std::string_view>(decoded_)
+               : std::nullopt;
+  }
+
+  absl::Status AddMessage(const Json& value, const FieldDescriptor& field) {
+    using Stream = google::protobuf::io::CodedOutputStream;
+    if (!value.is_object()) {
+      return InvalidField(field, "must be an object");
+    }
+    const size_t index = nested_.size();
+    const size_t start = size();
+    nested_.push_back({.position = body_.size(), .field = field.number()});
+    KVORUM_RETURN_IF_ERROR(AddFields(value, *field.message_type()));
+    nested_[index].size = size() - start;
+    inserted_bytes_ += Stream::VarintSize32(static_cast<uint32_t>(field.number()) << 3U) +
+                       Stream::VarintSize64(nested_[index].size);
+    return absl::OkStatus();
+  }
+
+  std::string body_;
+  std::vector<Nested> nested_;  // by position
+  size_t inserted_bytes_ = 0;   // for those that are complete
+  std::string decoded_;
+};
+// NOLINTEND(misc-no-recursion)
 
 }  // namespace
 
@@ -274,10 +340,9 @@ absl::StatusOr<std::string> JsonToWire(std::string_view json, const Message& pro
     return absl::InvalidArgumentError(
         "the request is not valid JSON in UTF-8, or has an integer of more than 64 bits");
   }
-  google::protobuf::Arena arena;
-  Message* const message = prototype.New(&arena);
-  KVORUM_RETURN_IF_ERROR(ReadObject(object, *message));
-  return message->SerializeAsString();
+  WireEncoder encoder;
+  KVORUM_RETURN_IF_ERROR(encoder.AddFields(object, *prototype.GetDescriptor()));
+  return std::move(encoder).Finish();
 }
 
 }  // namespace kvorum::etcd
