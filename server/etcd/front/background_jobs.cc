@@ -26,17 +26,16 @@ void BackgroundJobs::StartNext() {
     Job job = std::move(jobs.front());
     jobs.pop_front();
     is_busy_ = true;
-    host_.RunInBackground(
-        std::move(job.work),
-        [this, line, start = host_.ReadClock().now, is_cancelled = std::move(job.is_cancelled),
-         done = std::move(job.done)](bool result) {
-          line->second.used += host_.ReadClock().now - start;
-          is_busy_ = false;
-          if (!is_cancelled->is_set()) {
-            done(result);
-          }
-          StartNext();
-        });
+    host_.RunInBackground(std::move(job.work), [this, line, start = host_.ReadClock().now,
+                                                is_cancelled = std::move(job.is_cancelled),
+                                                done = std::move(job.done)](bool result) {
+      line->second.used += host_.ReadClock().now - start;
+      is_busy_ = false;
+      if (!is_cancelled->is_set()) {
+        done(result);
+      }
+      StartNext();
+    });
   }
 }
 

@@ -57,6 +57,7 @@ struct Context {
   Random random;
   Member member;
   Access access{member};
+  BackgroundJobs decoding{host};  // of large transactions, which must not wait for a password
   BackgroundJobs hashing{host};
   const std::shared_ptr<PasswordVerifier> verifier = std::make_shared<PasswordVerifier>();
   // The tenant is the owner in these, and the address is for callers without one.

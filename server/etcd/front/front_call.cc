@@ -278,6 +278,11 @@ void FrontCall::HashPassword(TenantId tenant, std::function<bool(PasswordVerifie
                std::move(then)});
 }
 
+void FrontCall::DecodeInBackground(std::function<bool()> work, std::function<void(bool)> then) {
+  context_.decoding.Add(grant_.tenant,
+                        {{shared_from_this(), &has_ended_}, std::move(work), std::move(then)});
+}
+
 // A client whose anonymous access has just ended must learn that it needs a login.
 absl::Status FrontCall::ExplainRefusal(v1::TenantError error) const {
   const absl::Status admitted = context_.access.Check(grant_, /*writes=*/false);

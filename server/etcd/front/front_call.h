@@ -113,6 +113,7 @@ class FrontCall : public Call, public Task, public std::enable_shared_from_this<
                 std::function<void(const v1::LeaseAnswer&)> then);
   void HashPassword(TenantId tenant, std::function<bool(PasswordVerifier&)> work,
                     std::function<void(bool)> then);
+  void DecodeInBackground(std::function<bool()> work, std::function<void(bool)> then);
   // An error finishes the call. `write` needs no tenant and no principal.
   absl::Status Write(v1::TenantWrite write, std::function<void(const v1::TenantOutcome&)> then);
   // Writes, and then replies with `response` under the header of the write's revision.

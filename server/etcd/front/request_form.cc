@@ -185,7 +185,7 @@ class BranchWrites {
 
 void MoveComparison(Compare& compare, v1::TenantTransaction::Comparison& out) {
   using Out = v1::TenantTransaction::Comparison;
-  out.set_key(std::move(*compare.mutable_key()));
+  out.set_key(compare.key());
   out.set_range_end(compare.range_end());
   // An operand of another kind than the target counts as zero.
   switch (compare.target()) {

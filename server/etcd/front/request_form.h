@@ -27,7 +27,7 @@ bool OnlyReads(const etcdserverpb::TxnRequest& txn);
 // Returns true if all its operations are serializable ranges.
 bool IsSerializable(const etcdserverpb::TxnRequest& txn);
 
-// Returns the ranges that `txn` compares or returns, in any branch. Call it before MoveInto.
+// Returns the ranges that `txn` compares or returns, in any branch.
 v1::TenantReads ReadsOf(const etcdserverpb::TxnRequest& txn);
 
 // Translates `txn` for the leader. It moves the values out of `txn`, because no response needs

@@ -1,6 +1,5 @@
 #include <memory>
-#include <optional>
-#include <tuple>
+#include <string>
 #include <utility>
 
 #include "server/base/background_free.h"
@@ -31,7 +30,7 @@ std::string_view FirstKeyOf(const etcdserverpb::TxnRequest& txn) {
 }
 
 // Put and DeleteRange are a transaction of one operation. One that can only read is decided on this
-// member, by the same code as on the leader.
+// member, by the same code as on the leader. One with many items is decoded off the loop.
 class TxnCall final : public ScanCall {
  public:
   using ScanCall::ScanCall;
@@ -40,7 +39,7 @@ class TxnCall final : public ScanCall {
   ~TxnCall() override {
     constexpr size_t kMaxItemsFreedHere = 32;
     if (items_ > kMaxItemsFreedHere) {
-      DiscardInBackground(std::tuple(std::move(txn_), std::move(read_), std::move(outcome_)));
+      DiscardInBackground(std::pair(std::move(request_), std::move(outcome_)));
     }
   }
 
@@ -48,35 +47,79 @@ class TxnCall final : public ScanCall {
   // A comparison or an operation takes this once it is parsed, and translated for the leader.
   static constexpr size_t kBytesPerItem = 400;
 
-  absl::Status Handle(std::string_view message) override {
-    if (method() == Method::kPut) {
-      KVORUM_RETURN_IF_ERROR(Parse(message, *txn_.add_success()->mutable_request_put()));
-    } else if (method() == Method::kDeleteRange) {
-      KVORUM_RETURN_IF_ERROR(Parse(message, *txn_.add_success()->mutable_request_delete_range()));
+  // A request in etcd's form and in the leader's.
+  struct Decoded {
+    etcdserverpb::TxnRequest txn;  // without the values
+    v1::TenantTransaction translated;
+    size_t txn_bytes = 0;
+  };
+
+  static absl::Status Decode(Method method, std::string_view message, int max_operations,
+                             Decoded& out) {
+    if (method == Method::kPut) {
+      KVORUM_RETURN_IF_ERROR(Parse(message, *out.txn.add_success()->mutable_request_put()));
+    } else if (method == Method::kDeleteRange) {
+      KVORUM_RETURN_IF_ERROR(
+          Parse(message, *out.txn.add_success()->mutable_request_delete_range()));
     } else {
+      KVORUM_RETURN_IF_ERROR(Parse(message, out.txn));
+    }
+    KVORUM_RETURN_IF_ERROR(CheckForm(out.txn, max_operations));
+    MoveInto(out.txn, out.translated);
+    out.txn_bytes = out.txn.ByteSizeLong();
+    return absl::OkStatus();
+  }
+
+  absl::Status Handle(std::string_view message) override {
+    const FrontConfig& config = context().member.config;
+    if (method() == Method::kTxn) {
       KVORUM_ASSIGN_OR_RETURN(items_, CheckTxnSize(message));
       KVORUM_RETURN_IF_ERROR(Charge({1, message.size() + items_ * kBytesPerItem}));
-      KVORUM_RETURN_IF_ERROR(Parse(message, txn_));
     }
-    NoteKey(FirstKeyOf(txn_));
-    const FrontConfig& config = context().member.config;
-    KVORUM_RETURN_IF_ERROR(CheckForm(txn_, config.max_txn_operations));
-    if (OnlyReads(txn_)) {
-      if (IsSerializable(txn_)) {
+    if (std::cmp_less_equal(items_, config.slice / 2)) {
+      KVORUM_RETURN_IF_ERROR(Decode(method(), message, config.max_txn_operations, request_));
+      return Execute(message.size());
+    }
+    const auto result = std::make_shared<std::pair<absl::Status, Decoded>>();
+    DecodeInBackground(
+        [result, method = method(), bytes = std::string(message),
+         max_operations = config.max_txn_operations] {
+          result->first = Decode(method, bytes, max_operations, result->second);
+          return true;
+        },
+        [this, result, size = message.size()](bool has_run) {
+          request_ = std::move(result->second);
+          absl::Status status = has_run ? result->first : ToStatus(Error::kStopped);
+          if (status = status.ok() ? Execute(size) : status; !status.ok()) {
+            Finish(status);
+          }
+        });
+    return absl::OkStatus();
+  }
+
+  absl::Status Execute(size_t message_bytes) {
+    const etcdserverpb::TxnRequest& txn = request_.txn;
+    NoteKey(FirstKeyOf(txn));
+    only_reads_ = OnlyReads(txn);
+    if (!only_reads_ && message_bytes > context().member.config.max_request_bytes) {
+      return ToStatus(Error::kRequestTooLarge);
+    }
+    // The keys are in both forms of the request.
+    KVORUM_RETURN_IF_ERROR(
+        Charge({1, message_bytes + request_.txn_bytes + items_ * kBytesPerItem}));
+    if (only_reads_) {
+      if (IsSerializable(txn)) {
         BeginRead();
       } else {
         WhenCurrent([this] { BeginRead(); });
       }
       return absl::OkStatus();
     }
-    if (message.size() > config.max_request_bytes) {
-      return ToStatus(Error::kRequestTooLarge);
-    }
     v1::TenantWrite write;
     if (user().binding->only_roles()) {
-      *write.mutable_reads() = ReadsOf(txn_);
+      *write.mutable_reads() = ReadsOf(txn);
     }
-    MoveInto(txn_, *write.mutable_transaction());
+    *write.mutable_transaction() = std::move(request_.translated);
     return Write(std::move(write), [this](const v1::TenantOutcome& outcome) {
       outcome_ = outcome;
       BeginResponse();
@@ -85,36 +128,32 @@ class TxnCall final : public ScanCall {
 
   void BeginRead() {
     const absl::Status permitted = CheckRead([this](const tenants::KeySet& keys) {
-      return keys.has_all_keys() || tenants::CoversReads(keys, ReadsOf(txn_));
+      return keys.has_all_keys() || tenants::CoversReads(keys, ReadsOf(request_.txn));
     });
-    if (!permitted.ok()) {
-      Finish(permitted);
-      return;
-    }
-    MoveInto(txn_, read_.emplace());
-    BeginResponse();
+    permitted.ok() ? BeginResponse() : Finish(permitted);
   }
 
   absl::StatusOr<std::unique_ptr<Scan>> MakeScan(int64_t& budget) override {
-    if (read_.has_value()) {
-      tenants::WriteDecision decision = tenants::DecideTransaction(tenant(), *read_, {});
+    if (only_reads_) {
+      tenants::WriteDecision decision =
+          tenants::DecideTransaction(tenant(), request_.translated, {});
       budget -= decision.work;
       KVORUM_RETURN_IF_ERROR(ToStatus(decision.error));
       outcome_ = std::move(decision.outcome);
     }
-    auto scan = std::make_unique<TxnResponse>(txn_, outcome_, method() != Method::kTxn);
+    auto scan = std::make_unique<TxnResponse>(request_.txn, outcome_, method() != Method::kTxn);
     context().member.AppendHeader(grant().tenant, tenants::Revision(outcome_.revision()),
                                   scan->response.text());
-    if (!read_.has_value()) {
+    if (!only_reads_) {
       // After a write, an error must not suggest that nothing was executed.
       scan->error_if_too_large = Error::kTimeout;
     }
     return scan;
   }
 
-  etcdserverpb::TxnRequest txn_;
+  Decoded request_;
   size_t items_ = 0;
-  std::optional<v1::TenantTransaction> read_;  // set if the transaction can only read
+  bool only_reads_ = false;
   v1::TenantOutcome outcome_;
 };
 

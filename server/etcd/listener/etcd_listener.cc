@@ -11,11 +11,15 @@
 #include "server/base/status_macros.h"
 #include "server/base/worker_pool.h"
 #include "server/etcd/listener/port_opener.h"
+#include "server/node/write_weight.h"
 #include "server/runtime/await.h"
 #include "server/runtime/clock.h"
 
 namespace kvorum::etcd {
 namespace {
+
+// A turn of the node with more writes than this is too long to run on the etcd loop.
+constexpr size_t kMaxWeightOnLoop = size_t{128} << 10;
 
 RequestClass ClassOf(Method method) {
   switch (method) {
@@ -59,7 +63,7 @@ class EtcdListener::Loop final : public CommitListener, private Backend, private
   void Stop() {
     server_.Post([this] { front_.BeginShutdown(); });
     server_.Stop();
-    hashing_.Stop();
+    helpers_.Stop();
   }
 
   Numbers numbers() const {
@@ -110,9 +114,10 @@ class EtcdListener::Loop final : public CommitListener, private Backend, private
 
   // Runs `handle(node, now)` on the node loop. The node refuses that only after Stop.
   template <typename Handler>
-  void OnNode(Handler handle) {
+  void OnNode(Handler handle, bool may_borrow = true) {
+    EventLoop::Turn turn = runner_.ShareTurn(may_borrow);
     runner_.Call(
-        Lane::kUrgent, [](const absl::Status&) {},
+        turn, Lane::kUrgent, [](const absl::Status&) {},
         [handle = std::move(handle)](Node& node, Now now, const auto&) mutable {
           handle(node, now);
         });
@@ -138,15 +143,17 @@ class EtcdListener::Loop final : public CommitListener, private Backend, private
   void Write(std::vector<OutgoingWrite> writes) override {
     std::vector<ForwardedWrite> forwarded;
     forwarded.reserve(writes.size());
+    size_t weight = 0;
     for (OutgoingWrite& write : writes) {
+      weight += weight > kMaxWeightOnLoop ? 0 : WeightOf(write.write);
       forwarded.push_back({std::move(write.write), std::move(write.is_cancelled),
                            [this, id = write.id](std::optional<v1::TenantWriteResult> result) {
                              facts_.emplace_back(WriteFinished{id, std::move(result)});
                            }});
     }
-    OnNode([forwarded = std::move(forwarded)](Node& node, Now now) mutable {
-      node.forwarder().Submit(now, std::move(forwarded));
-    });
+    OnNode([forwarded = std::move(forwarded)](
+               Node& node, Now now) mutable { node.forwarder().Submit(now, std::move(forwarded)); },
+           /*may_borrow=*/weight <= kMaxWeightOnLoop);
   }
 
   void SendBarrier(BarrierKind kind, v1::ReadBarrierRequest request) override {
@@ -167,7 +174,7 @@ class EtcdListener::Loop final : public CommitListener, private Backend, private
     // `done` stays on the loop, because it owns a call.
     const uint64_t id = ++last_job_;
     jobs_.emplace(id, std::move(done));
-    hashing_.Submit([this, id, work = std::move(work)](const absl::Status& admitted) {
+    helpers_.Submit([this, id, work = std::move(work)](const absl::Status& admitted) {
       server_.Post(
           [this, id, result = admitted.ok() && work()] { jobs_.extract(id).mapped()(result); });
     });
@@ -188,7 +195,7 @@ class EtcdListener::Loop final : public CommitListener, private Backend, private
   Server server_;
   Front front_;
   std::optional<PortOpener> ports_;  // absent until the main port is bound
-  WorkerPool hashing_{1};
+  WorkerPool helpers_{2};            // one for each BackgroundJobs
 };
 
 EtcdListener::EtcdListener(FrontConfig config, const Server::Options& options, NodeRunner& runner,
