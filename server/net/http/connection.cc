@@ -21,26 +21,18 @@ Connection::Connection(asio::ip::tcp::socket socket, SslHandle tls, Session::Con
 }
 
 void Connection::Start() {
-  if (stream_.tls() == nullptr) {
-    return OnReady();
-  }
   first_bytes_timer_.Restart();  // the handshake has the same limit
-  stream_.Handshake(
-      [this, self = shared_from_this()](bool ok) { ok ? OnReady() : Close(stream_.tls_error()); });
+  QueueRead();
 }
 
-void Connection::OnReady() {
-  if (const absl::Status status = callbacks_.on_ready(context_.peer); !status.ok()) {
-    return Close(MessageOf(status));
-  }
-  first_bytes_timer_.Restart();
-  QueueRead();
+uint64_t Connection::OwnerOfStranger(int32_t port, std::string_view address) {
+  return std::hash<std::string_view>()(address) + static_cast<uint32_t>(port);
 }
 
 uint64_t Connection::owner() const {
   const Attachment& attachment = *context_.peer.attachment;
   return attachment != nullptr ? reinterpret_cast<uintptr_t>(attachment.get())
-                               : static_cast<uint32_t>(context_.peer.port);
+                               : OwnerOfStranger(context_.peer.port, context_.peer.address);
 }
 
 void Connection::QueueRead() {
@@ -56,6 +48,14 @@ void Connection::Read() {
       stream_.ReadSome(last_input_ == Input::kBulky ? buffer : buffer.first(kBulkyBytes));
   if (!size.has_value()) {
     return Close(stream_.tls_error());
+  }
+  // OpenSSL's reads also perform the handshake, which therefore takes turns like other input.
+  if (!is_ready_ && (stream_.tls() == nullptr || SSL_is_init_finished(stream_.tls()) == 1)) {
+    if (const absl::Status status = callbacks_.on_ready(context_.peer); !status.ok()) {
+      return Close(MessageOf(status));
+    }
+    is_ready_ = true;
+    first_bytes_timer_.Restart();
   }
   if (*size > 0) {
     last_input_ = *size >= kBulkyBytes ? Input::kBulky : Input::kSmall;

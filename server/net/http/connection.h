@@ -39,6 +39,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Connection(asio::ip::tcp::socket socket, SslHandle tls, Session::Context context,
              Buffers& buffers, TurnQueue& turns, Callbacks callbacks);
 
+  // Returns the owner in the TurnQueue of a connection that has no attachment.
+  static uint64_t OwnerOfStranger(int32_t port, std::string_view address);
+
   void Start();
   void Tick(TimePoint now);
   // Closes the connection once its open requests have finished.
@@ -57,7 +60,6 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   // Returns the key under which the connection shares its time with others.
   uint64_t owner() const;
-  void OnReady();
   void QueueRead();
   void Read();
   void ReadWhenWanted();
@@ -80,6 +82,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::string problem_;
   size_t reserved_bytes_ = 0;
   Input last_input_ = Input::kNone;
+  bool is_ready_ = false;    // on_ready has accepted it
   bool is_reading_ = false;  // it waits for input, or in `turns_`
   bool is_flush_scheduled_ = false;
   bool is_blocked_ = false;  // a write waits for the socket

@@ -198,16 +198,24 @@ class Server::Loop {
 
   // Runs on the acceptor's thread.
   void OnAccepted(int fd, Handler& handler) {
-    std::future<void> has_room;
+    Client client{.port = LocalPortOf(fd), .address = PeerAddressOf(fd)};
     if (options_.evicts) {
-      std::packaged_task<void()> evict([this, fd] { EvictFor(fd); });
-      has_room = evict.get_future();
-      Post(std::move(evict));
+      std::packaged_task<void()> replace([&] {
+        EvictFor(fd);
+        Admit(fd, std::move(client), handler);
+      });
+      const std::future<void> is_admitted = replace.get_future();
+      Post(std::move(replace));
+      is_admitted.wait();  // so that a flood cannot take descriptors faster than they are freed
+      return;
     }
-    Post([this, &handler, fd] { Admit(fd, handler); });
-    if (has_room.valid()) {
-      has_room.wait();  // so that a flood cannot take descriptors faster than they are freed
-    }
+    Post([this, &handler, fd, client = std::move(client)]() mutable {
+      const uint64_t owner = Connection::OwnerOfStranger(client.port, client.address);
+      turns_.AddRead(owner, TurnQueue::Input::kNone,
+                     [this, &handler, fd, client = std::move(client)](Now) mutable {
+                       Admit(fd, std::move(client), handler);
+                     });
+    });
   }
 
   // Prefers idle connections, but only in the older half, because a new one may be a probe whose
@@ -240,9 +248,8 @@ class Server::Loop {
     return absl::OkStatus();
   }
 
-  void Admit(int fd, Handler& handler) {
-    Client client;
-    client.port = LocalPortOf(fd);
+  // `client` has only its port and its address.
+  void Admit(int fd, Client client, Handler& handler) {
     const auto port = ports_.find(client.port);
     if (port == ports_.end()) {
       ::close(fd);
@@ -252,7 +259,7 @@ class Server::Loop {
     if (!client.rules->authorities.empty()) {
       client.ticket.own_authorities = {client.rules, &client.rules->authorities};
     }
-    client.owner = client.address = PeerAddressOf(fd);
+    client.owner = client.address;
     absl::StatusOr<SslHandle> tls =
         admission_.Accept(client.address, ReadSteadyTime(), client.ticket);
     if (!tls.ok()) {
