@@ -30,7 +30,6 @@ namespace kvorum {
 template <typename Key, typename Value, bool IsRanked = false>
 class PersistentMap {
   static constexpr size_t kMaxHeight = 48;  // an AVL tree of 2^32 entries is at most 46 high
-  static constexpr int kMaxInlineFrees = 16'384;
 
   struct Node;
 
@@ -87,8 +86,10 @@ class PersistentMap {
   }
   // A map that was the last to hold many nodes frees most of them in the background.
   ~PersistentMap() {
-    int budget = kMaxInlineFrees;
-    ReleaseSome(root_, budget);
+    if (root_ != nullptr) {
+      const InlineFreeBudget budget;
+      ReleaseSome(root_, InlineFreeBudget::nodes());
+    }
   }
 
   size_t size() const { return size_; }

@@ -35,6 +35,31 @@ TEST(SharedTreesTest, MostOfALargeMapIsFreedInTheBackground) {
   EXPECT_LT(freed_here, kEntries / 5);
 }
 
+TEST(SharedTreesTest, NestedMapsShareTheLimitOfWhatIsFreedAtOnce) {
+  constexpr int kMaps = 200;
+  constexpr int kEntriesOfMap = 500;
+  StartBackgroundFreeing();
+  std::atomic<int> freed = 0;
+  std::atomic<int> freed_here = 0;
+  std::promise<void> all_freed;
+  const auto count = [&, here = std::this_thread::get_id()](void*) {
+    freed_here += std::this_thread::get_id() == here ? 1 : 0;
+    if (++freed == kMaps * kEntriesOfMap) {
+      all_freed.set_value();
+    }
+  };
+  PersistentMap<int, PersistentMap<int, std::shared_ptr<void>>> maps;
+  for (int i = 0; i < kMaps; ++i) {
+    maps.Insert(i, {});
+    for (int j = 0; j < kEntriesOfMap; ++j) {
+      maps.FindMutable(i)->Insert(j, std::shared_ptr<void>(nullptr, count));
+    }
+  }
+  maps = {};
+  all_freed.get_future().wait();
+  EXPECT_LE(freed_here, InlineFreeBudget::kNodes);
+}
+
 TEST(SharedTreesTest, AVisitOfChangesSkipsTheSharedEntries) {
   PersistentMap<int, int> before;
   for (int i = 0; i < 10'000; ++i) {
