@@ -35,7 +35,7 @@ struct ControllerConfig {
   // More pending replies are refused, or twice as many for broker reports. The listeners' budgets
   // are fair among owners, so this default is above their sum.
   size_t max_pending_replies = 100'000;
-  int32_t tenant_slice = 2'000;  // keys that the leader changes for one tenant in one step
+  int32_t tenant_slice = 1'000;  // keys that the leader changes for one tenant in one step
   RequestRetention requests;
   size_t max_recent_changes = 100'000;  // known to if_unchanged_since; some 100 bytes each
   size_t max_applied_waits = 5'000;     // writes that wait for brokers; more of these are shed

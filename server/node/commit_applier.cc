@@ -57,7 +57,7 @@ bool CommitApplier::Apply(const std::vector<RecordBatch>& batches, const Metadat
   // Let go of first: what nobody else holds is changed in place instead of copied.
   MetadataDelta delta(*std::exchange(image_, nullptr), planned);
   RecordParser parser;
-  constexpr int64_t kTenantChangesPerTurn = 4'000;
+  constexpr int64_t kTenantChangesPerTurn = 1'000;
   const int64_t pause_at = delta.tenant_changes() + kTenantChangesPerTurn;
   for (const RecordBatch& batch : batches) {
     KVORUM_CHECK(batch.base_offset == provenance.end_offset, "batch at {} after {}",
