@@ -118,11 +118,14 @@ std::optional<Integer> IntegerOf(const Json& value) {
   if (!value.is_string()) {
     return std::nullopt;
   }
-  const std::string text = PlainIntegerOf(value.get_string().value()).value_or("");
-  Integer number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc() && end == text.data() + text.size() ? std::optional(number)
-                                                                  : std::nullopt;
+  const auto parse = [](std::string_view text) {
+    Integer number = 0;
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+    return error == std::errc() && end == text.data() + text.size() ? std::optional(number)
+                                                                    : std::nullopt;
+  };
+  const std::string_view text = value.get_string().value();
+  return parse(text).or_else([&] { return parse(PlainIntegerOf(text).value_or("")); });
 }
 
 const FieldDescriptor* FindField(const google::protobuf::Descriptor& type, std::string_view name) {
@@ -333,7 +336,8 @@ absl::StatusOr<std::string_view> JsonSplitter::Take(std::string_view& text) {
 absl::StatusOr<std::string> JsonToWire(std::string_view json, const Message& prototype) {
   const std::optional<std::string> plain = WithPlainIntegers(json);
   const std::string_view text = plain.has_value() ? *plain : json;
-  simdjson::dom::parser parser;
+  // Its buffers are kept, because touching new ones takes longer than parsing a large request.
+  thread_local simdjson::dom::parser parser;
   Json object;
   const simdjson::error_code error = parser.parse(text.data(), text.size()).get(object);
   if (error != simdjson::SUCCESS || !object.is_object()) {

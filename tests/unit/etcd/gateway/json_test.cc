@@ -65,6 +65,23 @@ TEST(JsonReaderTest, TakesTheLastValueOfARepeatedName) {
   EXPECT_EQ(JsonToWire(json, expected).value(), expected.SerializeAsString());
 }
 
+// The size matters too, because the limit of a request applies to it.
+TEST(JsonReaderTest, EncodesLikeProtobufWhereNestedLengthsNeedAnotherByte) {
+  for (const size_t value_bytes : {0, 100, 16'350}) {
+    etcdserverpb::TxnRequest request;
+    etcdserverpb::TxnRequest* level = &request;
+    for (int depth = 0; depth < 12; ++depth) {
+      level->add_compare()->set_version(depth - 1);
+      level->add_success()->mutable_request_range()->set_limit(depth);
+      level = level->add_failure()->mutable_request_txn();
+    }
+    level->add_success()->mutable_request_put()->set_value(std::string(value_bytes, '\xff'));
+    std::string json;
+    ASSERT_TRUE(google::protobuf::util::MessageToJsonString(request, &json).ok());
+    EXPECT_TRUE(JsonToWire(json, request).value() == request.SerializeAsString()) << value_bytes;
+  }
+}
+
 TEST(JsonReaderTest, FindsTheEndOfAnObjectWhereverItsEscapesAreCut) {
   const std::string_view object = R"({"a":"\\","}":"\"}\\\"}\\\\","":["\\\\\"]"]})";
   const std::string stream = std::string(object) + "{}";
