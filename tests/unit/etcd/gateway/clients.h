@@ -54,6 +54,10 @@ class TestSocket {
     EXPECT_EQ(SSL_connect(tls()), 1);
   }
   SSL* tls() const { return tls_.get(); }
+  bool has_input() const {
+    char byte = 0;
+    return ::recv(fd_, &byte, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
+  }
 
   // Returns false if the server has closed the connection.
   bool Send(std::string_view bytes) {
