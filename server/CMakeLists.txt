@@ -1,3 +1,7 @@
+# conda's compiler is given -fPIC, with which GCC would inline no function that has external linkage.
+if(KVORUM_USES_CONDA)
+  add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition>)
+endif()
 # In dependency order: a folder includes only folders before it.
 foreach(folder base config raft metadata commands leader shards controller publish backup identity security etcd/api etcd/front)
   add_subdirectory(${folder})
