@@ -72,16 +72,8 @@ class Plan {
   std::optional<PartitionKey> AppendSomeSteps(Now now, const DecideStep& decide,
                                               const PartitionKey& from, size_t max_records);
 
-  // Releases committed() until OnCommitted.
-  void ReleaseCommitted() { committed_.reset(); }
-  // REQUIRES: is_started().
-  void OnCommitted(ImagePtr committed);
-
-  // Returns when the next idle record is due. It keeps the committed end moving without writes.
-  TimePoint next_idle_record() const { return next_idle_record_; }
-
- private:
-  // Records that are in the plan but not yet in the log. It exists only during one call.
+  // Records that are in the plan but not yet in the log. Pass it to Append before any
+  // other record is appended, and before the turn ends.
   struct OpenBatch {
     std::string payload;
     size_t count = 0;
@@ -93,6 +85,16 @@ class Plan {
   void Extend(Now now, std::vector<v1::MetadataRecord> records, OpenBatch& batch,
               std::optional<size_t> known_kafka_bytes = std::nullopt);
   void Append(Now now, OpenBatch batch);
+
+  // Releases committed() until OnCommitted.
+  void ReleaseCommitted() { committed_.reset(); }
+  // REQUIRES: is_started().
+  void OnCommitted(ImagePtr committed);
+
+  // Returns when the next idle record is due. It keeps the committed end moving without writes.
+  TimePoint next_idle_record() const { return next_idle_record_; }
+
+ private:
   void ScheduleIdleRecord(Now now);
 
   LogAppender& log_;

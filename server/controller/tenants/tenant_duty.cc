@@ -67,9 +67,10 @@ void TenantDuty::HandleWrites(Now now, const v1::ForwardWritesRequest& request,
 void TenantDuty::ExecuteBatch(Now now, const v1::ForwardWritesRequest& request, Sender& sender,
                               v1::ForwardWritesResponse& response) {
   UpdateRoom(now.now);
-  const tenants::WriteRules rules{
-      .has_disk = plan_.log().CheckGrowth().ok(),
-      .slice = tenants::SliceAtLevel(*plan_.latest(), config_.tenant_slice)};
+  Execution execution{request,
+                      response,
+                      {.has_disk = plan_.log().CheckGrowth().ok(),
+                       .slice = tenants::SliceAtLevel(*plan_.latest(), config_.tenant_slice)}};
   std::map<TenantId, std::vector<int>> by_tenant;
   for (int i = 0; i < request.writes_size(); ++i) {
     by_tenant[TenantId(request.writes(i).tenant_id())].push_back(i);
@@ -86,9 +87,10 @@ void TenantDuty::ExecuteBatch(Now now, const v1::ForwardWritesRequest& request, 
       if (total <= end || MustWait(now, request.writes(index))) {
         break;
       }
-      total -= ExecuteWrite(now, request, index, rules, response);
+      total -= ExecuteWrite(now, index, execution);
     }
   }
+  plan_.Append(now, std::move(execution.small_writes));
 }
 
 bool TenantDuty::MustWait(Now now, const v1::TenantWrite& write) {
@@ -104,9 +106,10 @@ bool TenantDuty::MustWait(Now now, const v1::TenantWrite& write) {
   return waits;
 }
 
-int64_t TenantDuty::ExecuteWrite(Now now, const v1::ForwardWritesRequest& request, int index,
-                                 tenants::WriteRules rules, v1::ForwardWritesResponse& response) {
+int64_t TenantDuty::ExecuteWrite(Now now, int index, Execution& execution) {
   constexpr int64_t kWorkOfWrite = 4;
+  constexpr int64_t kMaxWorkOfSmallWrite = 32;
+  auto& [request, response, rules, small_writes] = execution;
   const v1::TenantWrite& write = request.writes(index);
   const tenants::Tenant* tenant = plan_.latest()->tenants().Find(TenantId(write.tenant_id()));
   rules.has_memory = tenant == nullptr || room_.MayGrow(*plan_.latest(), *tenant);
@@ -137,7 +140,13 @@ int64_t TenantDuty::ExecuteWrite(Now now, const v1::ForwardWritesRequest& reques
   std::vector<v1::MetadataRecord> records(2);
   records[0] = std::move(decision.record);
   records[1] = MakeTenantOutcomeRecord(std::move(decision.outcome));
-  plan_.AppendBatch(now, std::move(records));
+  // A batch costs each controller about as much as a small write, and no stream shows these.
+  if (write.has_transaction() && decision.work <= kMaxWorkOfSmallWrite) {
+    plan_.Extend(now, std::move(records), small_writes);
+  } else {
+    plan_.Append(now, std::exchange(small_writes, {}));
+    plan_.AppendBatch(now, std::move(records));
+  }
   upkeep_.NoteWrite(now.now, TenantId(write.tenant_id()));
   return kWorkOfWrite + decision.work;
 }

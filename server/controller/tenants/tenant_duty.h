@@ -58,6 +58,14 @@ class TenantDuty final : public LeaderDuty {
     TenantId last_tenant{0};  // its next batch starts with the tenant after this one
   };
 
+  // The state of ExecuteBatch.
+  struct Execution {
+    const v1::ForwardWritesRequest& request;
+    v1::ForwardWritesResponse& response;
+    tenants::WriteRules rules;
+    Plan::OpenBatch small_writes = {};
+  };
+
   // Does nothing if the last update is recent. The node's other timers call it often enough.
   void UpdateRoom(TimePoint now);
   void ExecuteBatch(Now now, const v1::ForwardWritesRequest& request, Sender& sender,
@@ -65,8 +73,7 @@ class TenantDuty final : public LeaderDuty {
   // Returns true if the write must wait for an open revision or for a trim.
   bool MustWait(Now now, const v1::TenantWrite& write);
   // Returns the work that the write has cost.
-  int64_t ExecuteWrite(Now now, const v1::ForwardWritesRequest& request, int index,
-                       tenants::WriteRules rules, v1::ForwardWritesResponse& response);
+  int64_t ExecuteWrite(Now now, int index, Execution& execution);
 
   const ControllerConfig& config_;
   const uint64_t generation_;

@@ -176,23 +176,23 @@ void TenantModel::TakeRevision(const GhostBatch& batch, const v1::TenantRevision
     world_.log.Hit(Mark::kTenantLeaseExpired);
   }
   if (!tenant.opening.has_value() && record.remaining() == 0) {
-    CompleteRevision(batch, batch);
+    CompleteRevision(record, batch, batch);
   } else if (!tenant.opening.has_value()) {
-    tenant.opening.emplace(batch, tenant.newest());
+    tenant.opening.emplace(batch, record, tenant.newest());
     Advance(tenant.id, batch).ending_lease = record.ended_lease();
   } else if (record.remaining() == 0) {
-    const auto [first, found] = *std::exchange(tenant.opening, std::nullopt);
+    const auto [first, opening, found] = *std::exchange(tenant.opening, std::nullopt);
     // The write was decided under the limits of its opening, so the state before it has those.
     const auto settings = std::exchange(Advance(tenant.id, batch).settings, found.settings);
-    CompleteRevision(first, batch);
+    CompleteRevision(opening, first, batch);
     tenant.states.back().settings = settings;
     world_.log.Hit(first.batch.epoch == batch.batch.epoch ? Mark::kTenantRevisionSliced
                                                           : Mark::kTenantRevisionContinued);
   }
 }
 
-void TenantModel::CompleteRevision(const GhostBatch& first, const GhostBatch& last) {
-  const v1::TenantRevisionRecord& record = first.records.front().tenant_revision();
+void TenantModel::CompleteRevision(const v1::TenantRevisionRecord& record, const GhostBatch& first,
+                                   const GhostBatch& last) {
   PlainTenant& state = Advance(record.tenant_id(), last);
   state.ending_lease = 0;
   PlainRevision next(*state.keys, state.revision);

@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -44,8 +45,9 @@ struct TenantTimeline {
   std::map<int64_t, std::vector<mvccpb::Event>> events;      // by revision
   std::map<int64_t, v1::TenantOrigin> origins;               // by revision
   std::set<int64_t> jumps;                                   // the revisions at which they ended
-  // The batch that has opened a revision which is not complete, and the state that it found.
-  std::optional<std::pair<GhostBatch, PlainTenant>> opening;
+  // The batch and the record that have opened an incomplete revision, and the state that they
+  // found.
+  std::optional<std::tuple<GhostBatch, v1::TenantRevisionRecord, PlainTenant>> opening;
   bool is_removed = false;
 
   const PlainTenant& newest() const { return states.back(); }
@@ -91,8 +93,9 @@ class TenantModel {
   void TakeSettings(const GhostBatch& batch, const v1::TenantRecord& record);
   void TakeJump(const GhostBatch& batch, const v1::TenantRecord& record, PlainTenant& state);
   void TakeRevision(const GhostBatch& batch, const v1::TenantRevisionRecord& record);
-  // Applies the revision of `first`, which is complete with `last`.
-  void CompleteRevision(const GhostBatch& first, const GhostBatch& last);
+  // Applies the revision of `record`, which is in `first` and complete with `last`.
+  void CompleteRevision(const v1::TenantRevisionRecord& record, const GhostBatch& first,
+                        const GhostBatch& last);
   void TakeCompaction(const GhostBatch& batch, const v1::TenantCompactionRecord& record);
   void TakeContent(const GhostBatch& batch, const v1::TenantContentRecord& record);
   PlainLease NewLease(int64_t ttl_seconds);
