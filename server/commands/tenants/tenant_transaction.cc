@@ -99,7 +99,6 @@ class TransactionPlanner {
   static constexpr size_t kHeadBytes = 512;  // for its other fields, which include the caller
   // Further deleted keys are credited only with their overhead, which needs no walk.
   static constexpr size_t kMaxMeasuredKeys = 2'000;
-  static constexpr size_t kBytesPerComparedKey = 1 << 10;
 
   int64_t Work() const {
     return static_cast<int64_t>(operations_ + compared_keys_ + measured_keys_) +
@@ -142,7 +141,7 @@ class TransactionPlanner {
       is_empty = false;
       const size_t bytes =
           at->key.size() + std::min(at->value.value().size(), comparison.value().size());
-      compared_keys_ += 1 + bytes / kBytesPerComparedKey;
+      compared_keys_ += 1 + WorkOfBytes(bytes);
       if (compared_keys_ > kMaxComparedKeys ||
           !HoldsFor(comparison, at->value.fields(), at->value.value())) {
         return false;

@@ -13,7 +13,7 @@
 namespace kvorum::tenants {
 
 inline constexpr size_t kMaxRecordBytes = size_t{4} << 20;
-inline constexpr size_t kMaxComparedKeys = 100'000;  // in one transaction; a KiB counts as a key
+inline constexpr size_t kMaxComparedKeys = 100'000;  // in one transaction; 256 bytes count as one
 // Below level 12, a revision is one record. It then changes at most this many keys, and a lease
 // holds no more, so that replaying it cannot stall a leader until it resigns.
 inline constexpr int32_t kMaxChangesPerRecord = 50'000;
