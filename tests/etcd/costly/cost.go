@@ -167,7 +167,9 @@ func (a *arena) measure(all []*calls, linger time.Duration) (cost Cost) {
 	if harm != "" {
 		return Cost{Harm: "while the state was built, " + harm}
 	}
-	probe, err := net.Dial("tcp", a.tenant.address)
+	// Connections from one address share their turns until they have named a tenant.
+	otherHost := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
+	probe, err := otherHost.Dial("tcp", a.tenant.address)
 	cluster.Must(a.t, err)
 	defer probe.Close()
 	clock := a.tenant.member.ThreadClock("kv-etcd")
