@@ -20,7 +20,8 @@ const (
 	// MaxUnchargedMiB is the memory that a controller sets aside for itself and its buffers.
 	MaxUnchargedMiB = 256
 
-	killingMiB = 4096 // protects the machine from a controller
+	killingMiB  = 4096 // protects the machine from a controller
+	syncBuckets = "kvorum_fsync_duration_seconds_bucket"
 )
 
 // Cost is the effect of a load. Its times are CPU times, because other programs can share the machine.
@@ -210,6 +211,10 @@ func (a *arena) measure(all []*calls, linger time.Duration) (cost Cost) {
 		cost.Harm = harm
 	}
 	for i := range after {
+		// A stalled disk also ends a short lease, because a follower confirms no renewal while it syncs.
+		if slow := after[i].Sum(syncBuckets, `le="+Inf"`) - after[i].Sum(syncBuckets, `le="1"`); slow > 0 && cost.Harm != "" {
+			cost.Harm += fmt.Sprintf("; %.0f syncs of member %d took over a second", slow, i+1)
+		}
 		cost.NodeLoopMillis = max(cost.NodeLoopMillis, longestTurnMillis(before[i], after[i]))
 		cost.UnchargedMiB = max(cost.UnchargedMiB, float64(int(uncharged[i])))
 	}
