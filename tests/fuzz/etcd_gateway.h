@@ -91,7 +91,12 @@ inline std::string EtcdJsonFault(std::string_view bytes) {
     return "the converted request cannot be printed";
   }
   const absl::StatusOr<std::string> again = etcd::JsonToWire(printed, request);
-  return again.ok() && *again == *wire ? "" : "printing changes the request: " + printed;
+  // The gateway encodes the fields in the order of the text, so their bytes are not compared.
+  etcdserverpb::TxnRequest reread;
+  const bool is_same = again.ok() && reread.ParseFromString(*again) &&
+                       reread.SerializeAsString() == request.SerializeAsString() &&
+                       wire->size() == request.ByteSizeLong();
+  return is_same ? "" : "printing changes the request: " + printed;
 }
 
 }  // namespace kvorum::fuzz
