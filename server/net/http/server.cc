@@ -123,8 +123,12 @@ class Server::Loop {
     if (!thread_.joinable()) {
       return;
     }
+    // The acceptor's thread can be waiting for the loop, so the loop must not be the one to join
+    // it.
+    std::unique_ptr<ConnectionAcceptor> acceptor;
+    RunAndWait([&] { acceptor = std::move(acceptor_); });
+    acceptor.reset();
     Post([this] {
-      acceptor_.reset();
       ports_.clear();
       main_sockets_ = ListeningSockets();
       stop_deadline_ = ReadSteadyTime() + options_.limits.shutdown;
@@ -196,18 +200,23 @@ class Server::Loop {
     }
   }
 
+  // Runs `task` on the loop, and returns afterwards. Not on the loop.
+  void RunAndWait(Task task) {
+    std::packaged_task<void()> packaged(std::move(task));
+    const std::future<void> has_run = packaged.get_future();
+    Post(std::move(packaged));
+    has_run.wait();
+  }
+
   // Runs on the acceptor's thread.
   void OnAccepted(int fd, Handler& handler) {
     Client client{.port = LocalPortOf(fd), .address = PeerAddressOf(fd)};
     if (options_.evicts) {
-      std::packaged_task<void()> replace([&] {
+      // Waiting keeps a flood from taking descriptors faster than they are freed.
+      return RunAndWait([&] {
         EvictFor(fd);
         Admit(fd, std::move(client), handler);
       });
-      const std::future<void> is_admitted = replace.get_future();
-      Post(std::move(replace));
-      is_admitted.wait();  // so that a flood cannot take descriptors faster than they are freed
-      return;
     }
     Post([this, &handler, fd, client = std::move(client)]() mutable {
       const uint64_t owner = Connection::OwnerOfStranger(client.port, client.address);
