@@ -55,7 +55,8 @@ void WriteForwarder::Submit(Now now, std::vector<ForwardedWrite> writes) {
       continue;
     }
     const TenantId tenant(write.write.tenant_id());
-    const size_t bytes = WeightOf(write.write);
+    const tenants::Tenant* known = ports_.applier.image()->tenants().Find(tenant);
+    const size_t bytes = WeightOf(write.write, known == nullptr ? nullptr : &known->keyspace);
     flows_[tenant].queued.push_back(
         {std::move(write), tenant, bytes, now.now + ForwardedWrite::kTimeout});
   }

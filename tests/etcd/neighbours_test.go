@@ -55,32 +55,36 @@ func TestSimultaneousSmallListsAllSucceed(t *testing.T) {
 }
 
 // Without pauses, each member keeps one large put in the log, so the flood completes three for each quiet one.
+// A put that keeps its value is a small request, but its record repeats the value.
 func TestAQuietTenantDoesNotQueueBehindLargePuts(t *testing.T) {
 	t.Parallel()
 	c, ctx := cluster.Start(t, cluster.Options{Flags: patientFlags}), bounded(t)
 	quiet, client := costly.NewQuiet(ctx, t, c.Client(costly.QuietLogin(c)), time.Minute), c.Client(clientv3.Config{})
 	const callers, putsEach = 12, 4
-	var isOver atomic.Bool
-	var quietPuts int
-	var writer sync.WaitGroup
-	writer.Go(func() {
-		for !isOver.Load() && quiet.Put(ctx) == nil {
-			quietPuts++
+	flood := func(name, value string, options ...clientv3.OpOption) {
+		var isOver atomic.Bool
+		var quietPuts int
+		var writer sync.WaitGroup
+		writer.Go(func() {
+			for !isOver.Load() && quiet.Put(ctx) == nil {
+				quietPuts++
+			}
+		})
+		inParallel(t, callers, func(caller int) (err error) {
+			for i := 0; i < putsEach && err == nil; i++ {
+				_, err = client.Put(ctx, fmt.Sprint(caller), value, options...)
+			}
+			return err
+		})
+		isOver.Store(true)
+		writer.Wait()
+		t.Logf("%d quiet puts beside %d puts of %s", quietPuts, callers*putsEach, name)
+		if quietPuts < callers*putsEach {
+			t.Errorf("the quiet tenant has waited for more than one put of %s at a time", name)
 		}
-	})
-	value := strings.Repeat("x", 1<<20)
-	inParallel(t, callers, func(caller int) (err error) {
-		for i := 0; i < putsEach && err == nil; i++ {
-			_, err = client.Put(ctx, fmt.Sprint(caller), value)
-		}
-		return err
-	})
-	isOver.Store(true)
-	writer.Wait()
-	t.Logf("%d quiet puts beside %d large ones", quietPuts, callers*putsEach)
-	if quietPuts < callers*putsEach {
-		t.Error("the quiet tenant has waited for more than one large put at a time")
 	}
+	flood("new values", strings.Repeat("x", 1<<20))
+	flood("kept values", "", clientv3.WithIgnoreValue())
 }
 
 // txnTree returns a transaction with widths[0] operations, each of which has widths[1], and so on. Its leaves put keys.
