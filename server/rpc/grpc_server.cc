@@ -61,7 +61,7 @@ GrpcServer::GrpcServer(NodeRunner& runner, RequestObserver& observer, Health& he
       forwarded_(std::make_unique<ClientServices>(*calls_, ListenerKind::kControllers)),
       pipeline_(runner, observer, security_, stalls_),
       streams_(runner.publisher(), observer, security_, sockets),
-      raft_(runner, security_),
+      raft_(runner, peer_loop, security_),
       peer_cluster_(cluster, ListenerKind::kControllers, security_, check_super_user),
       overview_(std::move(overview), security_),
       client_reflection_(ServiceNames()),

@@ -22,13 +22,32 @@ absl::StatusOr<Request> AdmitRequest(Security& security, const Evidence& caller,
   return request;
 }
 
+// Returns true if encoding the answer would hold the node loop noticeably.
+bool IsLarge(const raft::RaftResponse& answer) {
+  constexpr size_t kMaxBytesOnNodeLoop = size_t{256} << 10;
+  size_t bytes = 0;
+  if (const auto* fetched = std::get_if<raft::FetchResponse>(&answer)) {
+    for (const RecordBatch& batch : fetched->batches) {
+      bytes += batch.encoded_size();
+    }
+  }
+  return bytes > kMaxBytesOnNodeLoop;
+}
+
+template <typename Response>
+std::string Serialize(const raft::RaftResponse& answer) {
+  using CoreResponse = typename decltype(Decode(Response()))::value_type;
+  Response response;
+  Encode(std::get<CoreResponse>(answer), response);
+  return response.SerializeAsString();
+}
+
 // Serves a method whose messages belong to the consensus core.
 template <typename Request, typename Response>
 RaftService::Method ForCore(RaftMethod<Request, Response> method, NodeRunner& runner,
-                            const std::shared_ptr<Security>& security) {
-  using CoreResponse = typename decltype(Decode(Response()))::value_type;
-  return {method.path, [&runner, security](const Evidence& caller, std::string_view bytes,
-                                           RaftService::Reply reply) {
+                            http::SharedLoop& loop, const std::shared_ptr<Security>& security) {
+  return {method.path, [&runner, &loop, security](const Evidence& caller, std::string_view bytes,
+                                                  RaftService::Reply reply) {
             const absl::StatusOr<Request> request = AdmitRequest<Request>(*security, caller, bytes);
             auto decoded = request.ok() ? Decode(*request) : request.status();
             if (!decoded.ok()) {
@@ -36,13 +55,14 @@ RaftService::Method ForCore(RaftMethod<Request, Response> method, NodeRunner& ru
             }
             runner.Call(
                 Lane::kUrgent,
-                [reply = std::move(reply)](const auto& answer) {
+                [&loop, reply = std::move(reply)](const auto& answer) {
                   if constexpr (std::is_same_v<decltype(answer), const absl::Status&>) {
                     reply(answer);
+                  } else if (IsLarge(answer)) {
+                    const MutexLock lock(loop.mutex());
+                    loop.Defer([reply, answer] { reply(Serialize<Response>(answer)); });
                   } else {
-                    Response response;
-                    Encode(std::get<CoreResponse>(answer), response);
-                    reply(response.SerializeAsString());
+                    reply(Serialize<Response>(answer));
                   }
                 },
                 [message = raft::RaftRequest(*std::move(decoded))](Node& node, Now now,
@@ -79,14 +99,16 @@ RaftService::Method ForNode(RaftMethod<Request, Response> method, NodeRunner& ru
 
 }  // namespace
 
-RaftService::RaftService(NodeRunner& runner, const std::shared_ptr<Security>& security)
-    : methods_{ForCore(kFetch, runner, security),
+RaftService::RaftService(NodeRunner& runner, http::SharedLoop& loop,
+                         const std::shared_ptr<Security>& security)
+    : methods_{ForCore(kFetch, runner, loop, security),
                // A barrier is urgent, because it stands for many reads.
                ForNode(kReadBarrier, runner, security, Lane::kUrgent, &Node::HandleReadBarrier),
                ForNode(kForwardWrites, runner, security, Lane::kClient, &Node::HandleForwardWrites),
-               ForCore(kVote, runner, security), ForCore(kBeginQuorumEpoch, runner, security),
-               ForCore(kEndQuorumEpoch, runner, security),
-               ForCore(kFetchSnapshot, runner, security),
-               ForCore(kUpdateRaftVoter, runner, security)} {}
+               ForCore(kVote, runner, loop, security),
+               ForCore(kBeginQuorumEpoch, runner, loop, security),
+               ForCore(kEndQuorumEpoch, runner, loop, security),
+               ForCore(kFetchSnapshot, runner, loop, security),
+               ForCore(kUpdateRaftVoter, runner, loop, security)} {}
 
 }  // namespace kvorum::rpc

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "server/net/http/shared_loop.h"
 #include "server/rpc/transport/security.h"
 #include "server/runtime/node_runner.h"
 
@@ -17,7 +18,7 @@ namespace kvorum::rpc {
 // because every outcome of the protocol is in the response. Thread-safe.
 class RaftService {
  public:
-  // Called once with the serialized response, on the node loop or inside the handler.
+  // Called once with the serialized response, on the node loop, on `loop` or inside the handler.
   using Reply = std::function<void(absl::StatusOr<std::string>)>;
 
   struct Method {
@@ -25,7 +26,8 @@ class RaftService {
     std::function<void(const Evidence& caller, std::string_view request, Reply reply)> handle;
   };
 
-  RaftService(NodeRunner& runner, const std::shared_ptr<Security>& security);
+  RaftService(NodeRunner& runner, http::SharedLoop& loop,
+              const std::shared_ptr<Security>& security);
 
   const std::vector<Method>& methods() const { return methods_; }
 
