@@ -36,13 +36,17 @@ std::string ReadPlainOrGzip(const std::string& path,
     return fmt::format("cannot read {}: {}", path, std::generic_category().message(errno));
   }
   std::string piece(kPieceBytes, '\0');
-  for (int size = 0; (size = ::gzread(file.get(), piece.data(), kPieceBytes)) > 0;) {
+  int error = Z_OK;
+  while (true) {
+    const int size = ::gzread(file.get(), piece.data(), kPieceBytes);
+    ::gzerror(file.get(), &error);  // zlib 1.3.2 forgets a truncation at the next read
+    if (size <= 0 || error != Z_OK) {
+      break;
+    }
     if (const absl::Status status = take({piece.data(), static_cast<size_t>(size)}); !status.ok()) {
       return fmt::format("{}: {}", path, std::string(status.message()));
     }
   }
-  int error = Z_OK;
-  ::gzerror(file.get(), &error);
   if (error == Z_ERRNO) {
     return fmt::format("cannot read {}: {}", path, std::generic_category().message(errno));
   }
