@@ -10,4 +10,7 @@ endfunction()
 
 etcd_test(etcd_schema_test -test.run=Etcds$)
 etcd_test(etcd_differential_test -test.run=Differential)
-etcd_test(etcd_processes_test "-test.skip=Etcds$|Differential|Program|Robustness" -test.parallel=4)
+if(KVORUM_SANITIZE)
+  set(sanitized -sanitized)
+endif()
+etcd_test(etcd_processes_test "-test.skip=Etcds$|Differential|Program|Robustness" -test.parallel=4 ${sanitized})

@@ -21,6 +21,8 @@ import (
 
 var isFullSize = flag.Bool("full-size", false, "give the tests of large data their full sizes; they need a release build")
 
+var isSanitized = flag.Bool("sanitized", false, "do not check resident memory, because it includes a sanitizer's own")
+
 // patientFlags keep a busy machine from causing an election.
 var patientFlags = []string{"--quorum-fetch-timeout-ms=8000", "--quorum-disk-stall-timeout-ms=0", "--quorum-loop-stall-timeout-ms=0"}
 
@@ -308,7 +310,9 @@ func TestTenantsShareASmallMemory(t *testing.T) {
 		peak := m.MemoryMiB("VmHWM")
 		t.Logf("member %d took up to %.0f MiB", m.ID, peak)
 		requireEqual(t, "the controller runs", m.Running(), true)
-		// The small memory is less than a controller needs without any data.
-		requireEqual(t, "the controller has stayed within its memory", peak <= float64(max(memory>>20, 256)), true)
+		if !*isSanitized {
+			// The small memory is less than a controller needs without any data.
+			requireEqual(t, "the controller has stayed within its memory", peak <= float64(max(memory>>20, 256)), true)
+		}
 	}
 }
