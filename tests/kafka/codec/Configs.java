@@ -24,6 +24,10 @@ public final class Configs {
       // These belong to a listener and may be passwords, so they have no row in our tables.
       "BROKER ((ssl|sasl)\\..*|listener.security.protocol.map|principal.builder.class)");
 
+  /** The keys that are for exclusive topics, so Kafka topics refuse them. */
+  private static final String ONLY_EXCLUSIVE_TOPICS =
+      "levelling\\..*|parked\\.(partitions|by\\.controller)|suspect\\.partitions|standby";
+
   private static final List<String> NUMBERS =
       List.of("-1", "0", "1", "", " 1\t", "+1", "01", "-0", "1.0", "x");
   private static final Map<ConfigDef.Type, List<String>> SAMPLES = Map.of(
@@ -92,10 +96,10 @@ public final class Configs {
           compare(type, name, value);
         }
         checkDefault(type, key, defaults.get(name));
-      } else if (name.matches("levelling\\..*|parked\\.(partitions|by\\.controller)|standby")) {
-        // These are for exclusive topics, so Kafka topics refuse them.
-        compare(type, name, "1");
-        compare(type, name, "true");
+      } else if (name.matches(ONLY_EXCLUSIVE_TOPICS)) {
+        for (String value : List.of("1", "true", "0:1")) {
+          compare(type, name, value);
+        }
       } else if (Tool.IS_NEWEST_KAFKA
           && type != Type.BROKER) { // brokers ignore keys of later releases
         failures.add("only Kvorum has " + type + " " + name);
