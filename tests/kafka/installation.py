@@ -14,7 +14,7 @@ from harness import TOP, Process, Sandbox, run
 HERE = Path(__file__).resolve().parent
 BUILD = TOP / "build/kafka"
 NEWEST = (TOP / "deploy/kafka/newest-version").read_text().strip()
-CONFLUENT_KAFKA = "2.12.2"
+CONFLUENT_KAFKA = "2.17.0"
 # Brokers take these releases in turn. KRaft controllers and clients always use the newest one.
 VERSIONS = os.environ.get("KAFKA_VERSIONS", NEWEST).split(",")
 
