@@ -124,8 +124,8 @@ run_neighbours() {
     return "$status"
 }
 
-unoptimized=(--toolchain "$PWD/deploy/cmake/prefer_clang.cmake" -DKVORUM_WERROR=OFF
-    '-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O0 -DNDEBUG')
+unoptimized=(--toolchain "$PWD/deploy/cmake/prefer_clang.cmake" -DKVORUM_WERROR=OFF -DKVORUM_PRECOMPILE=ON
+    -DCMAKE_BUILD_TYPE=Debug '-DCMAKE_CXX_FLAGS_DEBUG=-O0 -DNDEBUG')
 
 # Upgrades commit $1, which is built in build/$2, to the programs in $3 under traffic from its own libraries.
 upgrade_under_old_clients() {
