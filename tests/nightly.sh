@@ -29,8 +29,8 @@ source tests/tools/phases.sh
 
 all=(optimized asan tsan slow kafka kafka-versions kafka-suite etcd neighbours pulsar upgrade unsigned-char arm64 mutants
     fuzz debian-12 debian-13 conda kubernetes)
-# The archive is made from the build of the part `conda`. The two long random searches come last.
-release=(conda release-sanitizers release-pulsar release-chart release-upgrade fuzz release-etcd release-seeds)
+# The archive is made from the build of the part `conda`. The parts that need further builds follow its process tests.
+release=(conda release-etcd release-pulsar release-chart release-sanitizers release-upgrade fuzz release-seeds)
 usage() { sed -n '2,25s/^# \{0,1\}//p' tests/nightly.sh; }
 
 ctest_options=(--output-on-failure --no-tests=error --parallel "$(test_slots)")
