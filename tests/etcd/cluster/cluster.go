@@ -110,7 +110,7 @@ func (c *Cluster) launchFrom(snapshot string) {
 
 func (c *Cluster) remove() {
 	for _, m := range c.Members {
-		if c.t.Failed() && m.Process != nil && !c.Etcd {
+		if c.t.Failed() && m.Process != nil {
 			c.t.Logf("%s", m.Tail())
 		}
 	}
