@@ -93,6 +93,7 @@ type differential struct {
 	events      int
 	differences int
 	errors      map[string]int
+	recreations map[int64]bool                   // the revisions that delete a key and put it again
 	isOlder     bool                             // the reference is etcd 3.6
 	skips       func(request proto.Message) bool // optional
 }
@@ -144,6 +145,10 @@ func (d *differential) compare(r route, m method, requests ...proto.Message) []a
 	if d.skips != nil && d.skips(requests[0]) {
 		return []answer{{}}
 	}
+	// A compaction at such a revision makes etcd drop the key's new value, and exit at its next read.
+	if compaction, isCompaction := requests[0].(*pb.CompactionRequest); isCompaction && d.recreations[compaction.Revision] {
+		return []answer{{}}
+	}
 	answers := [2][]answer{d.sides[0].call(r, m, requests...), d.sides[1].call(r, m, requests...)}
 	d.check(r, m, requests[0], answers)
 	return answers[0]
@@ -169,7 +174,9 @@ func (d *differential) txn() {
 	}) {
 		d.catchUp(r)
 	}
-	d.compare(r, txnMethod, request)
+	if response := first[*pb.TxnResponse](d.compare(r, txnMethod, request)); response != nil && recreatesKey(executed(request, response)) {
+		d.recreations[response.Header.Revision] = true
+	}
 }
 
 func (d *differential) compact() {
@@ -280,7 +287,8 @@ func startDifferential(t *testing.T) *differential {
 	return &differential{
 		isOlder:   strings.Contains(version, "etcd Version: 3.6."),
 		generator: &generator{Rand: rand.New(rand.NewPCG(*seed, 0)), compacted: 1}, t: t, errors: map[string]int{},
-		sides: [2]*side{startSide(t, cluster.Options{Etcd: true, Size: 1}), startSide(t, cluster.Options{Etcd: *onEtcd})},
+		recreations: map[int64]bool{},
+		sides:       [2]*side{startSide(t, cluster.Options{Etcd: true, Size: 1}), startSide(t, cluster.Options{Etcd: *onEtcd})},
 	}
 }
 

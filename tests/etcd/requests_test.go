@@ -225,6 +225,32 @@ func findDifference(ops []*pb.RequestOp, depth int, earlier []placedOp) (all []p
 	return all, found
 }
 
+// executed returns the operations that a transaction has run, in order and without nesting.
+func executed(request *pb.TxnRequest, response *pb.TxnResponse) (ops []*pb.RequestOp) {
+	branch := request.Failure
+	if response.Succeeded {
+		branch = request.Success
+	}
+	for i, op := range branch {
+		if nested := op.GetRequestTxn(); nested != nil {
+			ops = append(ops, executed(nested, response.Responses[i].GetResponseTxn())...)
+		} else {
+			ops = append(ops, op)
+		}
+	}
+	return ops
+}
+
+// recreatesKey reports whether an operation puts a key into a range that an earlier one has deleted.
+func recreatesKey(ops []*pb.RequestOp) bool {
+	for i, op := range ops {
+		if slices.ContainsFunc(ops[:i], func(before *pb.RequestOp) bool { return covers(before.GetRequestDeleteRange(), op.GetRequestPut()) }) {
+			return true
+		}
+	}
+	return false
+}
+
 func (g *generator) watchRequest() *pb.WatchCreateRequest {
 	r := &pb.WatchCreateRequest{
 		Key: g.key(), RangeEnd: g.end(75), StartRevision: sometimes(g, 50, g.anyRevision()), ProgressNotify: g.percent(20),
