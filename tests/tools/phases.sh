@@ -22,14 +22,17 @@ add_from_conda() {
         "$manager" create -y -q -p "$PWD/build/$1" -c conda-forge "$@" && export PATH=$PWD/build/$1/bin:$PATH
 }
 
-# Installs the two test tools that Debian does not package, unless they are on the PATH.
+# Adds a Go program to PATH unless it is there, from conda-forge or else from its source.
+# Usage: add_go_program NAME CONDA_PACKAGE GO_PACKAGE
+add_go_program() {
+    if ! type -P "$1" >/dev/null && ! add_from_conda "$2"; then
+        GOBIN=$PWD/build/$1/bin go install "$3"
+        export PATH=$PWD/build/$1/bin:$PATH
+    fi
+}
+
+# Installs the two test tools that Debian does not package.
 add_grpcurl_and_helm() {
-    if ! type -P grpcurl >/dev/null && ! add_from_conda grpcurl; then
-        GOBIN=$PWD/build/grpcurl/bin go install github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.3
-        export PATH=$PWD/build/grpcurl/bin:$PATH
-    fi
-    if ! type -P helm >/dev/null && ! add_from_conda kubernetes-helm; then
-        GOBIN=$PWD/build/helm go install helm.sh/helm/v4/cmd/helm@v4.2.4
-        export PATH=$PWD/build/helm:$PATH
-    fi
+    add_go_program grpcurl grpcurl github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.3
+    add_go_program helm kubernetes-helm helm.sh/helm/v4/cmd/helm@v4.2.4
 }
