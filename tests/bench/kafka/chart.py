@@ -57,7 +57,7 @@ def draw(results: report.Results) -> str:
         raise ValueError("no row has samples of both systems")
     settings = results["settings"]
     return card(f"Kvorum and KRaft {settings['kafka']} as Kafka's controllers",
-                f"One run on one machine with {settings['cores']} cores. Many rows are single samples. "
+                f"Medians of one run on one machine with {settings['cores']} cores. "
                 "Each row has its own scale.", len(rows) * ROW_HEIGHT,
                 [shape for number, one in enumerate(rows) for shape in draw_row(one, TOP + number * ROW_HEIGHT)])
 
