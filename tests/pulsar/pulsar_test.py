@@ -110,6 +110,29 @@ def java(quorum: Quorum, main: str, *arguments: str | Path, log_level: str = "in
                         main, *arguments, name=main.rpartition(".")[2], cwd=quorum.folder)
 
 
+def restore(quorum: Quorum, backup: Path) -> None:
+    quorum.wipe()
+    quorum.init("--from-backup", backup, "--trust-backup")
+
+
+def start_id_generator(quorum: Quorum) -> Process:
+    return java(quorum, "LedgerIds", f"kvorum://{quorum.endpoints}/pulsar", log_level="warn")
+
+
+def generate_ids(generator: Process, count: int) -> list[int]:
+    earlier = len(generator.find("^id"))
+    print("\n" * count, end="", file=generator.popen.stdin, flush=True)
+    generator.expect("^id", earlier + count, timeout=START_TIMEOUT_S)
+    return [int(text) for text in generator.find(r"^id (.*)")[earlier:]]
+
+
+def generate_ids_in_new_client(quorum: Quorum, count: int) -> list[int]:
+    generator = start_id_generator(quorum)
+    ids = generate_ids(generator, count)
+    generator.kill()
+    return ids
+
+
 class PulsarTest(unittest.TestCase):
     maxDiff = None
 
@@ -156,8 +179,7 @@ class PulsarTest(unittest.TestCase):
         print("/a", file=reader.popen.stdin, flush=True)
         self.assertEqual(reader.expect("^children (.*)"), "[kept, lost]")
 
-        quorum.wipe()
-        quorum.init("--from-backup", backup, "--trust-backup")
+        restore(quorum, backup)
         reader.expect("^session SessionReestablished")
         print("/a", file=reader.popen.stdin, flush=True)
         self.assertEqual(reader.expect("^children (.*)", 2), "[kept]")
@@ -198,28 +220,18 @@ class PulsarTest(unittest.TestCase):
     def test_no_ledger_id_is_used_twice_after_restores(self) -> None:
         """One client runs throughout. The second backup is taken just before BookKeeper switches to long ids."""
         quorum = self.start_quorum(1)
-        generator = java(quorum, "LedgerIds", f"kvorum://{quorum.endpoints}/pulsar", log_level="warn")
-
-        def generate(more: int = 10) -> None:
-            count = len(generator.find("^id"))
-            print("\n" * more, end="", file=generator.popen.stdin, flush=True)
-            generator.expect("^id", count + more, timeout=START_TIMEOUT_S)
-
-        def restore_and_generate(backup: Path) -> None:
-            quorum.wipe()
-            quorum.init("--from-backup", backup, "--trust-backup")
-            generate(BURST)
-
-        generate()
+        generator = start_id_generator(quorum)
+        ids = generate_ids(generator, 10)
         quorum.ctl("backup", "save", quorum.folder / "short")
-        generate(BURST)
+        ids += generate_ids(generator, BURST)
         for _ in range(2):
-            restore_and_generate(quorum.folder / "short")
+            restore(quorum, quorum.folder / "short")
+            ids += generate_ids(generator, BURST)
         quorum.ctl("entry", "put", "--namespace", "pulsar", "/ledgers/idgen/NEXT", str(2**31 - 5))
         quorum.ctl("backup", "save", quorum.folder / "long")
         for _ in range(2):
-            restore_and_generate(quorum.folder / "long")
-        ids = [int(text) for text in generator.find(r"^id (.*)")]
+            restore(quorum, quorum.folder / "long")
+            ids += generate_ids(generator, BURST)
         self.assertEqual(ids[:20], list(range(20)))
         self.assertEqual(ids, sorted(set(ids)))
         self.assertEqual(ids[-1] >> 32, 1)
@@ -227,21 +239,13 @@ class PulsarTest(unittest.TestCase):
     def test_two_early_switches_to_long_ids_share_no_ledger_id(self) -> None:
         """The node idgen-long makes BookKeeper switch. The backup is from before the first switch."""
         quorum = self.start_quorum(1)
-        generator = java(quorum, "LedgerIds", f"kvorum://{quorum.endpoints}/pulsar", log_level="warn")
-        print(file=generator.popen.stdin, flush=True)
-        generator.expect("^id 0", timeout=START_TIMEOUT_S)
-        generator.kill()
+        self.assertEqual(generate_ids_in_new_client(quorum, 1), [0])
         quorum.ctl("backup", "save", quorum.folder / "short")
         ids = [2**32 - 1]
         for _ in range(2):
-            quorum.wipe()
-            quorum.init("--from-backup", quorum.folder / "short", "--trust-backup")
+            restore(quorum, quorum.folder / "short")
             quorum.ctl("entry", "put", "--namespace", "pulsar", "/ledgers/idgen-long", "")
-            generator = java(quorum, "LedgerIds", f"kvorum://{quorum.endpoints}/pulsar", log_level="warn")
-            print("\n" * BURST, end="", file=generator.popen.stdin, flush=True)
-            generator.expect("^id", BURST, timeout=START_TIMEOUT_S)
-            ids += map(int, generator.find(r"^id (\d+)"))
-            generator.kill()
+            ids += generate_ids_in_new_client(quorum, BURST)
         self.assertEqual(len(ids), 1 + 2 * BURST)
         self.assertEqual(ids, sorted(set(ids)))
 
@@ -251,12 +255,8 @@ class PulsarTest(unittest.TestCase):
         quorum.ctl("backup", "save", quorum.folder / "imported")
         ids = [499]
         for _ in range(2):
-            quorum.wipe()
-            quorum.init("--from-backup", quorum.folder / "imported", "--trust-backup")
-            generator = java(quorum, "LedgerIds", f"kvorum://{quorum.endpoints}/pulsar", log_level="warn")
-            print(file=generator.popen.stdin, flush=True)
-            ids.append(int(generator.expect("^id (.*)", timeout=START_TIMEOUT_S)))
-            generator.kill()
+            restore(quorum, quorum.folder / "imported")
+            ids += generate_ids_in_new_client(quorum, 1)
         self.assertEqual(ids, sorted(set(ids)))
 
     def test_a_backlog_is_read_in_order_across_a_move_from_zookeeper(self) -> None:
