@@ -25,6 +25,9 @@ func (d *differential) useLease() {
 		d.grantBriefly(r)
 	case n < 40:
 		ttl := pick[int64](d.generator, 100_000, 100_000, 200_000, maxTTL, maxTTL+1, math.MaxInt64)
+		if ttl > maxTTL { // a member refuses this itself, even if it has yet to learn that the token has ended
+			d.catchUp(r)
+		}
 		d.compare(r, grantMethod, &pb.LeaseGrantRequest{ID: d.lease(), TTL: ttl})
 	case n < 50:
 		d.compare(r, revokeMethod, &pb.LeaseRevokeRequest{ID: id})
