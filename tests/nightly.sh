@@ -153,8 +153,8 @@ run_upgrades() {
 
 run_mutants() {
     local programs
-    # The last column of mutants.txt starts with a test program.
-    mapfile -t programs < <(awk -F'|' '!/^#/ && split($4, words, " ") { print words[1] }' tests/sim/mutants.txt)
+    # The last column of mutants.txt starts with a test program, or with a flag of the simulator.
+    mapfile -t programs < <(awk -F'|' '!/^#/ && split($4, words, " ") && words[1] !~ /^--/ { print words[1] }' tests/sim/mutants.txt)
     cmake --preset mutants >/dev/null
     cmake --build --preset mutants --target kvorum_sim "${programs[@]}"
     run_tests mutants --tests-regex sim_mutants
