@@ -88,6 +88,12 @@ struct ClusterState {
   // Returns true once this leader has committed a record of its epoch. Only then is its committed
   // end known to be at least that of every earlier leader.
   bool is_active() const { return is_leader() && image.end.epoch == leader.epoch; }
+  // No broker may reach an epoch before the ancestry lists it. A later leader may have trimmed that
+  // epoch from its log, so it could not add the epoch, and would refuse the broker as foreign.
+  bool can_serve_log() const {
+    const auto& spans = image.kafka.known_history().epochs();
+    return is_active() && (spans.empty() || Epoch(spans.rbegin()->epoch()) >= image.end.epoch);
+  }
   // Returns true if the image has caught up with a leader that is still working.
   bool is_current(TimePoint now) const {
     return leader.leader_id.has_value() && image.end.epoch == leader.epoch &&

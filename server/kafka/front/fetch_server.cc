@@ -315,7 +315,7 @@ std::optional<FetchResponse> FetchServer::Answer(ConnectionId connection, Peer& 
     peer.knows_leader = peer.knows_leader || redirect->leader.leader_id >= 0;
     return MakeResponse({.error_code = redirect->error_code, .current_leader = redirect->leader});
   }
-  bool serves_log = state_.is_active() && !peer.awaits_heartbeat && !fetch.is_undecided;
+  bool serves_log = state_.can_serve_log() && !peer.awaits_heartbeat && !fetch.is_undecided;
   KVORUM_MUTANT(KafkaNewLeaderServesEarly, serves_log = true);
   if (serves_log) {
     if (std::optional<FetchResponse> response = AnswerFromLog(connection, peer)) {
