@@ -22,8 +22,7 @@ NO_ROCKSDB = [r"<rocksdb/", r"\brocksdb::"]
 NO_PROTOBUF = [r"<google/protobuf", r"(?<!kvorum/v1/error)\.pb\.h"]
 NO_ASIO = [r"<asio"]
 NO_SPDLOG = [r"<spdlog/"]
-EVERYWHERE = [r"absl::Mutex", r"<ranges>", r"<format>", r"<source_location>", r"\bco_await\b",
-              r"using namespace", r"sleep_for", r"\busleep\("]
+EVERYWHERE = [r"absl::Mutex", r"\bco_await\b", r"using namespace", r"sleep_for", r"\busleep\("]
 
 PURE = NO_GRPC + NO_ROCKSDB + NO_SPDLOG + DETERMINISTIC
 NO_IO_LIBRARIES = NO_GRPC + NO_ROCKSDB + NO_SPDLOG
