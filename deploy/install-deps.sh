@@ -119,7 +119,10 @@ if ((EUID != 0)); then
 fi
 echo "installing ${#missing[@]} packages: ${missing[*]}" >&2
 export DEBIAN_FRONTEND=noninteractive
-"${sudo[@]}" apt-get update -qq
+apt=("${sudo[@]}" "$(dirname "$0")/apt.sh" -qq)
+"${apt[@]}" update
+# Wait for a running upgrade here, because the policy below would keep it from restarting its services.
+"${apt[@]}" check
 # Debian's etcd-server would start a server of its own; only its binary is wanted.
 policy=/usr/sbin/policy-rc.d
 own_policy=0
@@ -129,4 +132,4 @@ if [[ ! -e $policy ]]; then
     own_policy=1
 fi
 trap '((own_policy)) && "${sudo[@]}" rm -f "$policy"' EXIT
-"${sudo[@]}" apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
+"${apt[@]}" install -y --no-install-recommends "${missing[@]}" >/dev/null

@@ -7,6 +7,6 @@ cd "$(dirname "$0")/.."
 sudo=()
 ((EUID == 0)) || sudo=(sudo)
 deploy/packages.sh build/packages
-"${sudo[@]}" apt-get install -y --reinstall ./build/packages/kvorum_*.deb ./build/packages/kvorum-client_*.deb
+"${sudo[@]}" deploy/apt.sh install -y --reinstall ./build/packages/kvorum_*.deb ./build/packages/kvorum-client_*.deb
 kvorumd --version
 sed -n 's/^# \{0,1\}//p' /etc/kvorum/kvorumd.toml
