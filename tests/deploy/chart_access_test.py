@@ -12,7 +12,8 @@ from pathlib import Path
 from unittest import mock
 
 import yaml
-from chart_test import ALL_PODS, CHART, ETCD, ROOT, Refusal, container, names, peers, pods, render
+from chart_test import (ALL_PODS, CHART, ETCD, ROOT, TRUSTED, UNTRUSTED_ETCD, Refusal, flags, names, peers, pods,
+                        render)
 from kubernetes_test import skip
 
 HERE = {"podSelector": {"matchLabels": {"kvorum-client": "true"}}}
@@ -59,10 +60,6 @@ def clients(manifests):
     return [peer for peer in peers(manifests, "clients") if "app.kubernetes.io/name" not in json.dumps(peer)]
 
 
-def is_trusted(manifests):
-    return {"name": "KVORUM_TRUSTED_NETWORK", "value": "true"} in container(pods(manifests)["kvorumd"])["env"]
-
-
 def explicit(*listed):
     return {"networkPolicy": {"clients": list(listed)}}
 
@@ -84,20 +81,33 @@ class ChartAccessTest(unittest.TestCase):
                 server.shutdown()
 
     def test_the_default_follows_tls_and_the_credentials(self):
-        migrating = {"settings": {"tls-mode": "allow", "authorization": "off"}}
-        for values, expected in (({}, [HERE]), (ANONYMOUS, [HERE]), (ETCD, []), (TLS, [ANYWHERE]),
-                                 (TLS | ETCD, [ANYWHERE]), (TLS | migrating, [HERE]), (TLS | ETCD | migrating, []),
-                                 (TLS | ETCD | {"settings": {"authorization": False}}, []),
-                                 (TLS | ETCD | {"settings": {"authorization": "log"}}, [])):
-            manifests = render(values)
-            self.assertEqual((clients(manifests), is_trusted(manifests)), (expected, not expected), values)
+        def settings(authorization, **more):
+            return {"settings": {"trusted-network": True, "authorization": authorization, **more}}
 
-    def test_the_network_is_trusted_only_if_the_charts_pods_alone_pass(self):
-        for values, expected in ((explicit(ANYWHERE), [ANYWHERE]), (TLS | explicit(HERE), [HERE]), (explicit(), []),
-                                 ({"networkPolicy": {"clients": None}}, [])):
-            manifests = render(values)
-            self.assertEqual((clients(manifests), is_trusted(manifests)), (expected, not expected), values)
-        self.assertFalse(is_trusted(render({"networkPolicy": {"enabled": False, "clients": []}})))
+        migrating = settings("off", **{"tls-mode": "allow"})
+        for values, expected in (({}, [HERE]), (ANONYMOUS, [HERE]), (ETCD, []), (TLS, [ANYWHERE]),
+                                 (TLS | UNTRUSTED_ETCD, [ANYWHERE]), (TLS | migrating, [HERE]),
+                                 (TLS | ETCD | migrating, []), (TLS | ETCD | settings(False), []),
+                                 (TLS | ETCD | settings("log"), [])):
+            self.assertEqual(clients(render(values)), expected, values)
+
+    def test_an_explicit_list_replaces_the_default(self):
+        for values, expected in ((explicit(ANYWHERE), [ANYWHERE]), (TLS | explicit(HERE), [HERE]),
+                                 (TLS | explicit(), []), (TLS | {"networkPolicy": {"clients": None}}, [])):
+            self.assertEqual(clients(render(values)), expected, values)
+
+    def test_only_the_operator_declares_the_network_trusted(self):
+        for values in (UNTRUSTED_ETCD, explicit(), ANONYMOUS | explicit(),
+                       TLS | UNTRUSTED_ETCD | {"settings": {"authorization": "log"}}):
+            with self.assertRaisesRegex(Refusal, "enforces network policies, set settings.trusted-network=true"):
+                render(values)
+            self.assertIn("--trusted-network=true", flags(render(values | TRUSTED)))
+        untrusted = {"settings": {"trusted-network": False}}
+        for values in ({}, TLS | UNTRUSTED_ETCD | explicit(), explicit() | untrusted):
+            pod = json.dumps(pods(render(values))["kvorumd"])
+            self.assertNotRegex(pod, "TRUSTED_NETWORK|trusted-network=true")
+        with self.assertRaisesRegex(Refusal, "trusted-network"):
+            render(ETCD | untrusted)
 
     def test_the_charts_own_pods_always_pass(self):
         manifests = render(ALL_PODS | ETCD | explicit())
@@ -107,9 +117,9 @@ class ChartAccessTest(unittest.TestCase):
 
     def test_values_with_which_no_credential_could_be_stored_are_refused(self):
         for values in (explicit(HERE), {"networkPolicy": {"enabled": False}}):
-            with self.assertRaisesRegex(Refusal, "tls.enabled.*networkPolicy.clients.*trusted-network"):
-                render(ETCD | values)
-        manifests = render(ETCD | explicit(HERE) | {"settings": {"trusted-network": True}})
+            with self.assertRaisesRegex(Refusal, "tls.enabled.*everything that can reach.*trusted-network"):
+                render(UNTRUSTED_ETCD | values)
+        manifests = render(ETCD | explicit(HERE))
         self.assertEqual(clients(manifests), [HERE])
 
     def test_a_default_never_narrows_the_live_policy(self):

@@ -11,7 +11,7 @@ import unittest
 from pathlib import Path
 from typing import Any, Sequence
 
-from chart_test import CHART, container, pods, render
+from chart_test import CHART, TRUSTED, container, pods, render
 from harness import Controllers, Sandbox, call_etcd, wait_for
 from kubernetes_test import skip
 
@@ -26,7 +26,8 @@ class ChartJobsTest(unittest.TestCase):
 
     def run_jobs(self, tenant: dict[str, Any] | None, secret: dict[str, str], options: Sequence[str] = ()) -> None:
         """Starts all Jobs before any controller that is not running yet, and waits for their success."""
-        values = {"initialize": True, "etcd": {"enabled": True, "tenants": {"shop": tenant} if tenant else {}}}
+        values = {**TRUSTED, "initialize": True,
+                  "etcd": {"enabled": True, "tenants": {"shop": tenant} if tenant else {}}}
         jobs = []
         for job in (each for each in render(values, CHART, "prod", *options) if each["kind"] == "Job"):
             pod = job["spec"]["template"]

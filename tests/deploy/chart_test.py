@@ -18,7 +18,10 @@ from kubernetes_test import CHART, ROOT, Manifest, helm, skip
 ALL_PODS = {"backup": {"enabled": True}, "rescueClaim": "claim"}
 ALL_PARTS = {"tls": {"enabled": True}, "backup": {"enabled": True}, "monitoring": {"podMonitor": True, "alerts": True}}
 
-ETCD = {"etcd": {"enabled": True, "tenants": {"app": {"users": [{"name": "app", "passwordSecret": {"name": "own"}}]}}}}
+TRUSTED = {"settings": {"trusted-network": True}}
+PASSWORD = {"name": "app", "passwordSecret": {"name": "own"}}
+UNTRUSTED_ETCD = {"etcd": {"enabled": True, "tenants": {"app": {"users": [PASSWORD]}}}}
+ETCD = UNTRUSTED_ETCD | TRUSTED
 
 
 class Refusal(Exception):
@@ -222,7 +225,7 @@ class ChartTest(unittest.TestCase):
     def test_the_job_of_the_most_tenants_can_be_executed(self) -> None:
         tenants = {f"tenant-{number}": {"users": [{"name": f"user-{number}", "passwordSecret": {"name": "own"}}]}
                    for number in range(1000)}
-        pod = pods(render({"etcd": {"enabled": True, "tenants": tenants}}))["setup"]
+        pod = pods(render({**TRUSTED, "etcd": {"enabled": True, "tenants": tenants}}))["setup"]
         subprocess.run(["true", *container(pod)["args"]], check=True)
         self.assertLess(len(json.dumps(pod)), 1 << 20)
 

@@ -10,6 +10,7 @@ from routine import await_rollout
 
 VALUES = {"kvorum": {
     "fullnameOverride": "kvorum", "initialize": True, "image": {"repository": "localhost/kvorum", "tag": "test"},
+    "settings": {"trusted-network": True},
     "etcd": {"enabled": True, "tenants": {"shop": {
         "serviceName": "{{ .Release.Name }}-etcd", "maxBytes": "16Mi",
         "users": [{"name": "shop", "passwordSecret": {"name": "{{ .Release.Name }}-etcd"}}]}}}}}

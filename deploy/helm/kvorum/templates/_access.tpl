@@ -1,14 +1,18 @@
 {{/* These templates decide who reaches port 7400, which serves backups with the values of all tenants. */}}
 
+{{/* Returns "true" if the controllers enforce ACLs. */}}
+{{- define "kvorum.enforcesAcls" -}}
+{{- /* YAML reads an unquoted `on` as true. */}}
+{{- if and .Values.tls.enabled (has (toJson (.Values.settings).authorization) (list "null" "true" `"on"`)) }}true{{ end }}
+{{- end }}
+
 {{/* Returns "true" if a tenant has a user with a password or a certificate, and ACLs do not protect its data. */}}
 {{- define "kvorum.exposesTenants" -}}
 {{- $hasCredentials := false }}
 {{- range (.Values.etcd).tenants }}
 {{- range .users }}{{ if ne .name "ANONYMOUS" }}{{ $hasCredentials = true }}{{ end }}{{ end }}
 {{- end }}
-{{- /* YAML reads an unquoted `on` as true. */}}
-{{- $isEnforced := has (toJson (.Values.settings).authorization) (list "null" "true" `"on"`) }}
-{{- if and $hasCredentials (not (and .Values.tls.enabled $isEnforced)) }}true{{ end }}
+{{- if and $hasCredentials (not (include "kvorum.enforcesAcls" .)) }}true{{ end }}
 {{- end }}
 
 {{/* Returns the peers of the chart's own pods, other than the controllers, as JSON. */}}

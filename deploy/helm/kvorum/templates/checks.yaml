@@ -63,7 +63,13 @@
 {{- end }}
 {{- end }}
 {{- end }}
-{{- $isTrusted := or (include "kvorum.isIsolated" .) (eq (toString (get (.Values.settings | default dict) "trusted-network")) "true") }}
-{{- if and (include "kvorum.exposesTenants" .) (not $isTrusted) }}
-{{- fail "Port 7400 would give the tenants' data to pods without a login. Set tls.enabled=true with settings.authorization unset, or close the port with networkPolicy.enabled=true and networkPolicy.clients=[]. If you trust everything that can reach the port, set settings.trusted-network=true." }}
+{{- /* Kubernetes accepts a NetworkPolicy even if nothing enforces it, so only the operator can declare the network trusted. */}}
+{{- $trust := toString (get (.Values.settings | default dict) "trusted-network") }}
+{{- if and (include "kvorum.exposesTenants" .) (ne $trust "true") }}
+{{- $who := include "kvorum.isIsolated" . | eq "true" | ternary "your network plugin enforces network policies" "you trust everything that can reach the port" }}
+{{- fail (printf "Port 7400 would give the tenants' data to pods without a login. Set tls.enabled=true with settings.authorization unset. Or, if %s, set settings.trusted-network=true." $who) }}
+{{- end }}
+{{- /* Tenants that the values do not list can have credentials too, and a controller that is not trusted then exits. */}}
+{{- if and (include "kvorum.isIsolated" .) (not (include "kvorum.enforcesAcls" .)) (not (has $trust (list "true" "false"))) }}
+{{- fail "Only a network policy protects port 7400. If your network plugin enforces network policies, set settings.trusted-network=true. If no tenant has a password or a certificate, you can set it to false instead." }}
 {{- end }}

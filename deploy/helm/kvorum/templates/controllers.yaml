@@ -13,9 +13,6 @@
 {{- if include "kvorum.tenantPorts" . | fromJson }}
 - {name: KVORUM_ETCD_TENANT_PORTS, value: "2401-3400"}
 {{- end }}
-{{- if include "kvorum.isIsolated" . }}
-- {name: KVORUM_TRUSTED_NETWORK, value: "true"}
-{{- end }}
 {{- if .Values.tls.enabled }}
 # This makes kvorumctl act as admin in `kubectl exec`. A controller's key already gives full control.
 - {name: KVORUM_TLS_DIRECTORY, value: /etc/kvorum-admin-tls}
