@@ -12,8 +12,8 @@ from pathlib import Path
 from unittest import mock
 
 import yaml
-from chart_test import (ALL_PODS, CHART, ETCD, ROOT, TRUSTED, UNTRUSTED_ETCD, Refusal, flags, names, peers, pods,
-                        render)
+from chart_test import (ALL_PODS, CHART, ETCD, PASSWORD, ROOT, TRUSTED, UNTRUSTED_ETCD, Refusal, flags, names, peers,
+                        pods, render)
 from kubernetes_test import skip
 
 HERE = {"podSelector": {"matchLabels": {"kvorum-client": "true"}}}
@@ -121,6 +121,15 @@ class ChartAccessTest(unittest.TestCase):
                 render(UNTRUSTED_ETCD | values)
         manifests = render(ETCD | explicit(HERE))
         self.assertEqual(clients(manifests), [HERE])
+
+    def test_an_anonymous_tenant_is_not_opened_by_a_default(self):
+        anonymous = {"name": "ANONYMOUS"}
+        for tenant, key, value in (({"port": 2401, "users": [anonymous]}, "clients", [HERE]),
+                                   ({"users": [anonymous, PASSWORD]}, "keepAnonymous", True),
+                                   ({"users": [PASSWORD, anonymous], "keepAnonymous": False}, "keepAnonymous", True)):
+            with self.assertRaisesRegex(Refusal, f"etcd.tenants.app.{key}"):
+                render(TLS | {"etcd": {"enabled": True, "tenants": {"app": tenant}}})
+            render(TLS | {"etcd": {"enabled": True, "tenants": {"app": tenant | {key: value}}}})
 
     def test_a_default_never_narrows_the_live_policy(self):
         for live, values, kept, default in ((explicit(ANYWHERE), {}, [ANYWHERE], [HERE]), ({}, ETCD, [HERE], [])):

@@ -258,11 +258,11 @@ class ChartTest(unittest.TestCase):
 
     def test_a_tenant_with_a_port_has_its_own_service_and_clients(self) -> None:
         calico = {"podSelector": {"matchLabels": {"app": "calico"}}}
-        users = [{"name": "ANONYMOUS"}, {"name": "root", "passwordSecret": {"name": "own"}}]
+        users = [{"name": "ANONYMOUS"}]
         manifests = render({"tls": {"enabled": True}, "etcd": {"enabled": True, "tenants": {
             "calico": {"port": 2401, "users": users, "clients": [calico]},
             "closed": {"port": 2402, "users": users, "clients": [], "serviceName": "store"},
-            "open": {"port": 3400, "users": users}, "first": {"port": "main", "users": users}}}})
+            "open": {"port": 3400, "users": [PASSWORD]}, "first": {"port": "main", "users": [PASSWORD]}}}})
         specs = {(each["kind"], each["metadata"]["name"]): each["spec"] for each in manifests}
         for service, port, clients in (("kvorum-calico", 2401, [calico]), ("store", 2402, []),
                                        ("kvorum-open", 3400, [{"podSelector": {}}])):

@@ -53,13 +53,23 @@
 {{- $owners := dict }}
 {{- range $tenant, $values := .tenants }}
 {{- $hasOwnPort := ne (toString ($values.port | default "shared")) "shared" }}
+{{- $isAnonymous := false }}
+{{- $hasPassword := false }}
 {{- range $values.users }}
+{{- $isAnonymous = or $isAnonymous (eq .name "ANONYMOUS") }}
+{{- $hasPassword = or $hasPassword (hasKey . "passwordSecret") }}
 {{- /* Only the shared port and certificates need names that are unique in the cluster. */}}
 {{- $key := and $hasOwnPort (or (hasKey . "passwordSecret") (eq .name "ANONYMOUS")) | ternary (print $tenant "\n" .name) .name }}
 {{- if hasKey $owners $key }}
 {{- fail (printf "The user %s is listed for the tenants %s and %s. A user can have only one, unless each has its own port and the user has a password or is ANONYMOUS." .name (get $owners $key) $tenant) }}
 {{- end }}
 {{- $_ := set $owners $key $tenant }}
+{{- end }}
+{{- if and $isAnonymous $hasPassword (not $values.keepAnonymous) }}
+{{- fail (printf "The tenant %s lists ANONYMOUS, so its passwords keep no client out. Remove ANONYMOUS, or confirm it with etcd.tenants.%s.keepAnonymous=true." $tenant $tenant) }}
+{{- end }}
+{{- if and $isAnonymous $.Values.networkPolicy.enabled (regexMatch "^[0-9]+$" (toString $values.port)) (not (hasKey $values "clients")) }}
+{{- fail (printf "Only the network policy protects the anonymous tenant %s. List the peers that may reach its port in etcd.tenants.%s.clients." $tenant $tenant) }}
 {{- end }}
 {{- end }}
 {{- end }}
