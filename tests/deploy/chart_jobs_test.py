@@ -11,7 +11,7 @@ import unittest
 from pathlib import Path
 from typing import Any, Sequence
 
-from chart_test import CHART, TRUSTED, container, pods, render
+from chart_test import CHART, TRUSTED, container, flags, pods, render, variables
 from harness import Controllers, Sandbox, call_etcd, wait_for
 from kubernetes_test import skip
 
@@ -35,13 +35,13 @@ class ChartJobsTest(unittest.TestCase):
                 self.assertEqual(source["secret"]["name"], "prod-etcd")
                 for item in source["secret"]["items"]:
                     (self.box.folder / item["path"]).write_text(secret[item["key"]])
-            variables = {each["name"]: each["value"] for each in container(pod)["env"]}
-            endpoints = variables["KVORUM_ENDPOINTS"].replace("prod:7400", self.cluster.addresses[2])
+            environment = {each["name"]: each["value"] for each in container(pod)["env"]}
+            endpoints = environment["KVORUM_ENDPOINTS"].replace("prod:7400", self.cluster.addresses[2])
             for node, address in self.cluster.addresses.items():
                 endpoints = endpoints.replace(f"prod-{node - 1}:7400", address)
             jobs.append(self.box.spawn(
                 *(word.replace("/etc/kvorum-passwords", str(self.box.folder)) for word in container(pod)["args"]),
-                env={**variables, "KVORUM_ENDPOINTS": endpoints, "PATH": f"{PROGRAMS}:{os.environ['PATH']}"}))
+                env={**environment, "KVORUM_ENDPOINTS": endpoints, "PATH": f"{PROGRAMS}:{os.environ['PATH']}"}))
         for node in self.cluster.addresses.keys() - self.cluster.nodes.keys():
             self.cluster.start(node)
         for job in jobs:
@@ -97,6 +97,15 @@ class ChartJobsTest(unittest.TestCase):
         self.assertEqual({each["principal"]: each["roles"]
                           for each in self.cluster.ctl("tenant", "describe", "shop")["bindings"]},
                          {"User:manager": ["root"], "User:root": ["root"]})
+
+    def test_the_port_of_the_metrics_has_a_web_ui_only_on_request(self) -> None:
+        for node, settings in enumerate(({}, {"http-page": True}), start=1):
+            values = {"settings": settings}
+            [default] = variables(values, "KVORUM_HTTP_PAGE")
+            self.cluster.launcher = ["env", f"{default['name']}={default['value']}"]
+            self.cluster.start(node, *flags(render(values))[1:])
+            self.assertIsNotNone(self.cluster.get(node, "/metrics"))
+            self.assertEqual(self.cluster.get(node, "/") is not None, bool(settings))
 
     def test_the_stop_hook_delays_even_a_pod_that_no_quorum_needs(self) -> None:
         self.cluster.start(1)

@@ -62,6 +62,11 @@ def flags(manifests: list[Manifest]) -> list[str]:
     return container(pods(manifests)["kvorumd"])["args"]
 
 
+def variables(values: dict[str, Any], name: str) -> list[Manifest]:
+    """Returns a controller's variables of this name."""
+    return [each for each in container(pods(render(values))["kvorumd"])["env"] if each["name"] == name]
+
+
 def peers(manifests: list[Manifest], port: str | int) -> list[Manifest]:
     [policy] = [each for each in manifests if each["kind"] == "NetworkPolicy"]
     return [peer for rule in policy["spec"]["ingress"] if rule.get("ports") == [{"port": port}]
@@ -203,6 +208,11 @@ class ChartTest(unittest.TestCase):
                 render({"tls": {"enabled": True}, "extraEnv": [{"name": name, "value": "a"}]})
         with self.assertRaisesRegex(Refusal, "KVORUM_ENDPOINTS"):
             render({"backup": {"enabled": True, "extraEnv": [{"name": "KVORUM_ENDPOINTS", "value": "a"}]}})
+
+    def test_a_default_variable_can_be_replaced(self) -> None:
+        off, on = ({"name": "KVORUM_HTTP_PAGE", "value": value} for value in ("false", "true"))
+        self.assertEqual(variables({}, "KVORUM_HTTP_PAGE"), [off])
+        self.assertEqual(variables({"extraEnv": [on]}, "KVORUM_HTTP_PAGE"), [on])
 
     def test_a_label_cannot_change_which_pods_are_selected(self) -> None:
         own = {"podLabels": {"app.kubernetes.io/name": "other"}}

@@ -22,8 +22,17 @@
 {{- end }}
 {{- end }}
 
+{{- /* The variables that extraEnv can replace, by their names. */}}
+{{- define "kvorum.controllerDefaults" -}}
+# The web UI has no login, and shares its port with the metrics.
+KVORUM_HTTP_PAGE: {value: "false"}
+{{- end }}
+
 {{- $selector := include "kvorum.selector" . | fromYaml }}
-{{- $variables := include "kvorum.controllerVariables" . | fromYamlArray -}}
+{{- $variables := include "kvorum.controllerVariables" . | fromYamlArray }}
+{{- $defaults := include "kvorum.controllerDefaults" . | fromYaml }}
+{{- range .Values.extraEnv }}{{ $_ := unset $defaults .name }}{{ end }}
+{{- range $name, $source := $defaults }}{{ $variables = append $variables (set $source "name" $name) }}{{ end -}}
 apiVersion: apps/v1
 kind: StatefulSet
 {{ include "kvorum.metadata" (list . "") }}
