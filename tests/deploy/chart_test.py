@@ -260,7 +260,7 @@ class ChartTest(unittest.TestCase):
                  for each in render(tenants("{{ .Release.Name }}-etcd"))}
         self.assertEqual(specs["Service", "kvorum-etcd"], {
             "selector": specs["Service", "kvorum"]["selector"],
-            "ports": [{"name": "client", "port": 2379, "targetPort": "etcd"}]})
+            "ports": [{"name": "client", "port": 2379, "targetPort": "etcd", "appProtocol": "tcp"}]})
         self.assertIn("kvorum-etcd.default.svc.cluster.local", specs["Certificate", "kvorum-controller"]["dnsNames"])
         for services in (["a", "a"], ["kvorum"], ["kvorum-4"], ["a.b"]):
             with self.assertRaisesRegex(Refusal, "serviceName"):
@@ -276,11 +276,14 @@ class ChartTest(unittest.TestCase):
         specs = {(each["kind"], each["metadata"]["name"]): each["spec"] for each in manifests}
         for service, port, clients in (("kvorum-calico", 2401, [calico]), ("store", 2402, []),
                                        ("kvorum-open", 3400, [{"podSelector": {}}])):
-            self.assertEqual(specs["Service", service]["ports"], [{"name": "client", "port": 2379, "targetPort": port}])
+            self.assertEqual(specs["Service", service]["ports"],
+                             [{"name": "client", "port": 2379, "targetPort": port, "appProtocol": "tcp"}])
             self.assertIn(service, specs["Certificate", "kvorum-controller"]["dnsNames"])
             self.assertIn(port, [each["port"] for each in specs["Service", "kvorum-2"]["ports"]])
             self.assertEqual(peers(manifests, port), clients)
         self.assertNotIn(("Service", "kvorum-first"), specs)
+        self.assertEqual({port.get("appProtocol") for (kind, _), spec in specs.items() if kind == "Service"
+                          for port in spec["ports"]}, {"tcp"})
         self.assertIn({"name": "KVORUM_ETCD_TENANT_PORTS", "value": "2401-3400"},
                       container(pods(manifests)["kvorumd"])["env"])
 

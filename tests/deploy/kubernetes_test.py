@@ -148,7 +148,7 @@ class KubernetesTest(unittest.TestCase):
         variables = {each["name"]: each.get("value") for each in pod["spec"]["containers"][0]["env"]}
         for address in variables["KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS"].split(","):
             host, port = address.split(":")
-            self.assertIn({"name": "kafka", "port": int(port)},
+            self.assertIn({"name": "kafka", "port": int(port), "appProtocol": "tcp"},
                           self.find("chart all", "Service", host)["spec"]["ports"])
             self.assertIn(host, self.find("chart all", "Certificate", "kvorum-controller")["spec"]["dnsNames"])
 

@@ -1,3 +1,4 @@
+{{- /* Every port declares plain TCP, because a service mesh that detects HTTP/2 can repeat a write. */ -}}
 # Leads to any ready controller.
 apiVersion: v1
 kind: Service
@@ -6,9 +7,9 @@ spec:
   selector:
     {{- include "kvorum.selector" . | nindent 4 }}
   ports:
-    - {name: clients, port: 7400, targetPort: clients}
+    - {name: clients, port: 7400, targetPort: clients, appProtocol: tcp}
     {{- if (.Values.etcd).enabled }}
-    - {name: etcd, port: 2379, targetPort: etcd}
+    - {name: etcd, port: 2379, targetPort: etcd, appProtocol: tcp}
     {{- end }}
 ---
 # Gives the pods their host names.
@@ -21,10 +22,10 @@ spec:
   selector:
     {{- include "kvorum.selector" . | nindent 4 }}
   ports:
-    - {name: clients, port: 7400, targetPort: clients}
-    - {name: controllers, port: 7401, targetPort: controllers}
+    - {name: clients, port: 7400, targetPort: clients, appProtocol: tcp}
+    - {name: controllers, port: 7401, targetPort: controllers, appProtocol: tcp}
     {{- if (.Values.etcd).enabled }}
-    - {name: etcd, port: 2379, targetPort: etcd}
+    - {name: etcd, port: 2379, targetPort: etcd, appProtocol: tcp}
     {{- end }}
 {{- $tenantPorts := include "kvorum.tenantPorts" . | fromJson }}
 {{- range $ordinal, $pod := include "kvorum.pods" . | splitList " " }}
@@ -38,13 +39,13 @@ spec:
   selector:
     statefulset.kubernetes.io/pod-name: {{ $pod }}
   ports:
-    - {name: clients, port: 7400}
-    - {name: controllers, port: 7401}
-    - {name: kafka, port: 9093}
-    - {name: etcd, port: 2379}
+    - {name: clients, port: 7400, appProtocol: tcp}
+    - {name: controllers, port: 7401, appProtocol: tcp}
+    - {name: kafka, port: 9093, appProtocol: tcp}
+    - {name: etcd, port: 2379, appProtocol: tcp}
     {{- /* The member list of a tenant names its port on these Services. */}}
     {{- range $port, $_ := $tenantPorts }}
-    - {name: etcd-{{ $port }}, port: {{ $port }}}
+    - {name: etcd-{{ $port }}, port: {{ $port }}, appProtocol: tcp}
     {{- end }}
 {{- end }}
 {{- range $service, $tenant := include "kvorum.tenantServices" . | fromJson }}
@@ -60,5 +61,5 @@ spec:
   selector:
     {{- include "kvorum.selector" $ | nindent 4 }}
   ports:
-    - {name: client, port: 2379, targetPort: {{ hasKey $tenantPorts (toString $tenant.port) | ternary $tenant.port "etcd" }}}
+    - {name: client, port: 2379, targetPort: {{ hasKey $tenantPorts (toString $tenant.port) | ternary $tenant.port "etcd" }}, appProtocol: tcp}
 {{- end }}
