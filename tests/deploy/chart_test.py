@@ -295,6 +295,13 @@ class ChartTest(unittest.TestCase):
             rendered = pods(render({"etcd": {"enabled": True, "tenants": tenants}, "resources": resources}))
             self.assertEqual(container(rendered["kvorumd"])["resources"]["requests"]["memory"], expected)
 
+    def test_the_tenants_memory_is_the_request_unless_there_is_a_limit(self) -> None:
+        request = {"name": "KVORUM_MEMORY_BYTES", "valueFrom": {"resourceFieldRef": {"resource": "requests.memory"}}}
+        for resources, expected in (({}, [request]), ({"limits": {"memory": ""}}, [request]),
+                                    ({"limits": {"memory": "4Gi"}}, []), ({"requests": {"memory": ""}}, [])):
+            self.assertEqual(variables(ETCD | {"resources": resources}, "KVORUM_MEMORY_BYTES"), expected, resources)
+        self.assertEqual(variables({}, "KVORUM_MEMORY_BYTES"), [])
+
     def test_bad_tenants_are_refused(self) -> None:
         user = {"users": [{"name": "app"}]}
         for tenants, named in (({"a; b": user}, "a; b"), ({"a": {}}, "users"), ({"a": user, "b": user}, "only one"),

@@ -26,6 +26,11 @@
 {{- define "kvorum.controllerDefaults" -}}
 # The web UI has no login, and shares its port with the metrics.
 KVORUM_HTTP_PAGE: {value: "false"}
+{{- $resources := include "kvorum.withoutEmpty" (include "kvorum.resources" . | fromJson) | fromJson }}
+{{- if and (.Values.etcd).enabled ($resources.requests).memory (not ($resources.limits).memory) }}
+# Without a limit, the guard of the tenants' memory would plan with the whole node, and the kubelet would evict the pod.
+KVORUM_MEMORY_BYTES: {valueFrom: {resourceFieldRef: {resource: requests.memory}}}
+{{- end }}
 {{- end }}
 
 {{- $selector := include "kvorum.selector" . | fromYaml }}
