@@ -319,21 +319,28 @@ class ChartTest(unittest.TestCase):
             with self.assertRaisesRegex(Refusal, named):
                 render(values)
 
-    def test_released_values_need_no_newer_default(self) -> None:
+    def test_a_missing_value_is_named(self) -> None:
+        for values, named in (({"stopDelaySeconds": None}, "stopDelaySeconds"),
+                              ({"networkPolicy": {"etcd": None}}, "networkPolicy.*etcd")):
+            with self.assertRaisesRegex(Refusal, named):
+                render(ETCD | values)
+
+    def test_released_values_need_only_the_required_newer_ones(self) -> None:
         """`helm upgrade --reuse-values` replaces the chart's defaults with those of the installed release."""
         released = sorted(ROOT.glob("tests/released/*/helm-values.yaml"))
         self.assertTrue(released)
         copy = Path(shutil.copytree(CHART, self.work / "kvorum"))
         for path in released:
             shutil.copyfile(path, copy / "values.yaml")
-            manifests = render(ALL_PARTS | ALL_PODS, copy, "prod")
+            required = ["--set-json=stopDelaySeconds=5", '--set-json=networkPolicy.etcd=[{"podSelector": {}}]']
+            manifests = render(ALL_PARTS | ALL_PODS, copy, "prod", *required)
             self.assertEqual(manifests, render(ALL_PARTS | ALL_PODS, release="prod"))
             self.assertEqual(names(manifests, "Service"),
                              ["prod", *(f"prod-{ordinal}" for ordinal in range(5)), "prod-controllers"])
             self.assertEqual(names(manifests, "PersistentVolumeClaim"), ["prod-backups"])
             self.assertEqual(names(manifests, "Pod"), ["rescue-claim"])
             closed = ETCD | {"networkPolicy": {"clients": []}}  # the released default is an explicit value here
-            self.assertEqual(render(closed, copy), render(closed))
+            self.assertEqual(render(closed, copy, "kvorum", *required), render(closed))
 
 
 if __name__ == "__main__":

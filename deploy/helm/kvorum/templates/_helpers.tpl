@@ -156,11 +156,6 @@ leases: {{ .maxLeases | default 100000 | int }}
 {{- toJson $resources }}
 {{- end }}
 
-{{/* The values of an earlier release lack stopDelaySeconds. */}}
-{{- define "kvorum.stopDelay" -}}
-{{ hasKey .Values "stopDelaySeconds" | ternary .Values.stopDelaySeconds 5 | int }}
-{{- end }}
-
 {{/* The fields that all pods share. */}}
 {{- define "kvorum.pod" -}}
 automountServiceAccountToken: {{ (.Values.serviceAccount).automount | default false }}

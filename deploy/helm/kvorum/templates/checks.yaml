@@ -32,7 +32,7 @@
 {{- fail (printf "The chart controls %s. Remove it from extraEnv." .name) }}
 {{- end }}
 {{- end }}
-{{- if gt (add 5 (include "kvorum.stopDelay" .)) (int .Values.terminationGracePeriodSeconds) }}
+{{- if gt (add 5 .Values.stopDelaySeconds) (int .Values.terminationGracePeriodSeconds) }}
 {{- fail "A controller needs time to stop. Set terminationGracePeriodSeconds to at least stopDelaySeconds plus 5." }}
 {{- end }}
 {{- with .Values.tls }}

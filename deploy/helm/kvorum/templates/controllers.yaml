@@ -104,7 +104,7 @@ spec:
           # keeps serving. The check follows, because a rollout can stop this pod although another one is down.
           lifecycle:
             preStop:
-              exec: {command: [sh, -c, "sleep {{ include "kvorum.stopDelay" . }} && exec kvorumd check stop --wait"]}
+              exec: {command: [sh, -c, "sleep {{ int .Values.stopDelaySeconds }} && exec kvorumd check stop --wait"]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/kvorum}
       {{- if .Values.tls.enabled }}

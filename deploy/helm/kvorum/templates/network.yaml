@@ -17,8 +17,7 @@ spec:
     {{- $lists := pick .Values.networkPolicy "http" "kafka" }}
     {{- $_ := set $lists "clients" (include "kvorum.clientPeers" . | fromJsonArray) }}
     {{- if (.Values.etcd).enabled }}
-    {{- /* The values of an earlier release lack this list. */}}
-    {{- $_ := set $lists "etcd" (dig "etcd" (list (dict "podSelector" (dict))) .Values.networkPolicy) }}
+    {{- $_ := set $lists "etcd" .Values.networkPolicy.etcd }}
     {{- range $port, $tenant := include "kvorum.tenantPorts" . | fromJson }}
     {{- $_ := set $lists $port (dig "clients" $lists.etcd $tenant) }}
     {{- end }}
