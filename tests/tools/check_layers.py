@@ -5,7 +5,6 @@ The table below enforces the layers of ARCHITECTURE.md. THINK before changing it
 here is missing on purpose. Run from anywhere; exits 1 and lists every breach.
 """
 
-import collections
 import graphlib
 import pathlib
 import re
@@ -34,8 +33,7 @@ FILE = "client/common/file"
 ETCD_SNAPSHOT = "client/common/etcd_snapshot"
 ADDRESS_TEXT = f"{TEXT}/address_text.h"
 WIRE_FORMAT = f"{TEXT}/wire_format.h"
-# The two halves of the state machine. Each of their subfolders shares the row of its parent, but counts by itself in
-# the search for cycles.
+# The two halves of the state machine.
 STATE_MACHINE = ("server/metadata", "server/commands")
 
 # folder: (folders of ours it may include, patterns it must not contain)
@@ -141,6 +139,16 @@ ARROWS["server/cmd"] = ([below for below in ARROWS if not below.startswith("clie
 PURE_FILES = ["server/kafka/take_over/agreement.h", "server/kafka/take_over/agreement.cc"]
 ENTRY_POINTS = ["server/main.cc", "server/aligned_alloc.cc", "server/allocator_options.cc", "server/kvorumctl.cc"]
 
+# A subfolder without a row shares that of its parent, but counts by itself in the search for cycles. These includes
+# of one folder by another still close a cycle. Remove them, and add none.
+KNOWN_CYCLES = {
+    ("server/controller/tenants", "server/controller"),
+    ("client/cli", "client/cli/commands"),
+    ("client/cli", "client/cli/shell"),
+    ("client/cli/import", "client/cli/commands"),
+    ("client/cli/tenant", "client/cli/commands"),
+}
+
 # Whoever makes credentials decides who is trusted: one file on each side.
 CREDENTIALS = re.compile(r"\bgrpc::(experimental::)?(Insecure|Ssl|Tls)\w*Credentials\(")
 MAKERS_OF_CREDENTIALS = ["client/cpp/src/transport_security.cc", "server/rpc/transport/transport_security.cc"]
@@ -156,12 +164,6 @@ def folder_of(path):
         if folder in ARROWS:
             return folder
     return None
-
-
-def unit_of(path: pathlib.PurePath) -> str | None:
-    """Returns the folder that stands for `path` in the search for cycles, or None."""
-    folder = folder_of(path)
-    return path.parent.as_posix() if folder in STATE_MACHINE else folder
 
 
 def is_allowed(include, folder, allowed):
@@ -180,18 +182,30 @@ def strip_comments(text):
     return re.sub(r"//[^\n]*|/\*.*?\*/", "", text, flags=re.DOTALL)
 
 
-def find_cycle(uses: dict[str, set[str]]) -> list[str]:
+def find_cycle(edges: set[tuple[str, str]]) -> list[str]:
     """Returns a breach if folders include each other, directly or through others."""
+    graph: graphlib.TopologicalSorter[str] = graphlib.TopologicalSorter()
+    for folder, used in sorted(edges):
+        if folder != used:
+            graph.add(folder, used)
     try:
-        graphlib.TopologicalSorter({folder: used - {folder} for folder, used in uses.items()}).prepare()
+        graph.prepare()
     except graphlib.CycleError as error:
         return ["these folders form a cycle: " + " -> ".join(reversed(error.args[1]))]
     return []
 
 
+def check_cycles(includes: set[tuple[pathlib.PurePath, pathlib.PurePath]]) -> list[str]:
+    """Returns the cycles between rows of the table, and between single folders."""
+    rows = {(folder_of(file), folder_of(header)) for file, header in includes}
+    folders = {(file.parent.as_posix(), header.parent.as_posix()) for file, header in includes}
+    return (find_cycle(rows) or find_cycle(folders - KNOWN_CYCLES)) + [
+        f"{folder} no longer includes {used}: remove that from KNOWN_CYCLES" for folder, used in KNOWN_CYCLES - folders]
+
+
 def main():
     breaches = []
-    uses = collections.defaultdict(set)
+    includes = set()
     for top in ("server", "storage", "client"):
         for path in sorted((ROOT / top).rglob("*")):
             if path.suffix not in (".h", ".cc"):
@@ -208,8 +222,8 @@ def main():
             for include in INCLUDE.findall(text):
                 if include.startswith("absl/") or include.startswith("google/protobuf/"):
                     continue
-                if used := unit_of(pathlib.PurePath(include)):
-                    uses[unit_of(relative)].add(used)
+                if folder_of(pathlib.PurePath(include)):
+                    includes.add((relative, pathlib.PurePath(include)))
                 if not is_allowed(include, folder, allowed):
                     breaches.append(f"{relative}: {folder} may not include {include}")
             code = strip_comments(text)
@@ -224,7 +238,7 @@ def main():
                 breaches.append(f"{relative}: include <fmt/ranges.h>, which declares fmt::join since fmt 11")
             if "#pragma once" not in text and path.suffix == ".h":
                 breaches.append(f"{relative}: a header without #pragma once")
-    breaches += find_cycle(uses)
+    breaches += check_cycles(includes)
     for breach in breaches:
         print(breach)
     print(f"{len(breaches)} breaches")
