@@ -29,6 +29,8 @@ SKIP_MARKERS = [re.compile(pattern, re.MULTILINE) for pattern in (
     r"^(OK \(skipped=.*|Ran 0 tests)",  # unittest
     r"(Tests run: .*, Skipped: [1-9]\d*)$",  # Maven Surefire
     r"^[#\u2139] (skipped [1-9]\d*)$",  # node:test
+    r"^ *--- SKIP: (\S+)",  # Go, with -test.v
+    r"^testing: warning: (no tests to run)",
 )]
 
 
@@ -50,10 +52,14 @@ def read_list(name: str, columns: int) -> list[list[str]]:
     return rows
 
 
+def find_skips(output: str) -> list[str]:
+    """Returns a description of each skip that a test program's output reports."""
+    return [" in ".join(filter(None, match.groups())) for marker in SKIP_MARKERS for match in marker.finditer(output)]
+
+
 def parse_result(case: ElementTree.Element) -> Result:
     output = case.findtext("system-out", "")
-    skips = [" in ".join(filter(None, match.groups()))
-             for marker in SKIP_MARKERS for match in marker.finditer(output)]
+    skips = find_skips(output)
     # The report also calls a test skipped if its program is missing or its fixture failed.
     cause = case.find("skipped")
     if case.get("status") == "disabled" or (cause is not None and cause.get("message", "").startswith("SKIP_")):
@@ -99,11 +105,11 @@ def run_with_retry(arguments: list[str], flaky: dict[str, str], scratch: Path) -
     return code, results | retried
 
 
-def report_skips(results: dict[str, Result], expected: list[list[str]]) -> int:
-    """Prints all skips, and returns the number of unexpected ones."""
+def report_skips(skips: dict[str, list[str]], expected: list[list[str]]) -> int:
+    """Prints the skips of each test, and returns the number of unexpected ones."""
     unexpected = 0
-    for name, result in results.items():
-        for skip in result.skips:
+    for name, descriptions in skips.items():
+        for skip in descriptions:
             is_expected = any(test == name and text in skip for test, text, _ in expected)
             print(f"SKIPPED{' (expected)' if is_expected else ''} {name}: {skip}")
             unexpected += not is_expected
@@ -130,7 +136,7 @@ def main(arguments: list[str]) -> int:
     use_python_environment()
     with tempfile.TemporaryDirectory(prefix="kvorum-ctest-") as scratch:
         code, results = run_with_retry(arguments, flaky, Path(scratch))
-    unexpected_skips = report_skips(results, expected)
+    unexpected_skips = report_skips({name: result.skips for name, result in results.items()}, expected)
     report_failures(results)
     if unexpected_skips and os.environ.get("CI", "").lower() not in ("", "0", "false"):
         print(f"FAILED: CI allows only the skips in {HERE / 'expected_skips.txt'}. Install the missing prerequisite.")

@@ -75,6 +75,8 @@ class RunCtestTest(unittest.TestCase):
             "gtest_empty": (f"{self.gtest} --gtest_filter=absent", "0 tests from 0 test suites ran"),
             "maven": ("echo '[WARNING] Tests run: 2, Failures: 0, Errors: 0, Skipped: 1'",
                       "Tests run: 2, Failures: 0, Errors: 0, Skipped: 1"),
+            "go": ("echo '    --- SKIP: TestOne/case (0.00s)'; echo PASS", "TestOne/case"),
+            "go_empty": ("echo 'testing: warning: no tests to run'; echo PASS", "no tests to run"),
             "disabled": ("true", "Disabled"),
         }
         self.project("set_tests_properties(disabled PROPERTIES DISABLED TRUE)",
