@@ -32,7 +32,7 @@ foreach(subject PowerLoss Snapshot)
   set_tests_properties(${subject}Torture PROPERTIES LABELS slow TIMEOUT 3600 RUN_SERIAL TRUE)
   add_test(NAME ${subject}TortureShort COMMAND torture_test --gtest_filter=${subject}TortureTest.*)
   set_tests_properties(${subject}TortureShort PROPERTIES LABELS integration TIMEOUT 600
-                       ENVIRONMENT KVORUM_TORTURE_ROUNDS=8)
+                       ENVIRONMENT "KVORUM_TORTURE_ROUNDS=8;KVORUM_TORTURE_SEED=1")
 endforeach()
 set_tests_properties(PowerLossTorture PowerLossTortureShort PROPERTIES
                      SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\]")

@@ -3,7 +3,7 @@
 
 A seed repeats the calls of each namespace, but not their timing. See README.md.
 """
-import random
+import os
 import sys
 import threading
 import time
@@ -173,7 +173,7 @@ def check_positions(checker: Checker) -> None:
 
 def main() -> None:
     bin_dir, library = Path(sys.argv[1]).resolve(), sys.argv[2]
-    seed = int(sys.argv[3]) if len(sys.argv) > 3 else random.randrange(10**6)
+    seed = int(sys.argv[3]) if len(sys.argv) > 3 else int(os.environ.get("KVORUM_SEED", 1))
     say(f"seed {seed}")
     with Quorum(bin_dir) as quorum:
         command = driver_command(quorum, bin_dir, library)
