@@ -64,7 +64,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [optimized, asan, tsan, slow, kafka, kafka-versions, kafka-suite, pulsar, upgrade, unsigned-char, mutants, fuzz, conda]
+        part: [optimized, asan, tsan, slow, kafka, kafka-versions, kafka-suite, etcd, neighbours, pulsar, upgrade,
+          unsigned-char, mutants, fuzz, seeds, conda]
     container:
       image: debian:13
       options: --privileged --init
@@ -78,8 +79,16 @@ jobs:
         with:
           fetch-depth: 0 # the upgrade part builds an earlier release
       - uses: ./.github/actions/toolchains
-      # This container has no container engine, so the tests that need one are reported as skipped.
-      - run: CI=false tests/nightly.sh ${{ matrix.part }}
+      # Two parts have tests that need a container engine, which this container lacks.
+      - run: tests/nightly.sh ${{ matrix.part }} ${{ contains(fromJSON('["slow", "conda"]'), matrix.part) && '--allow-skips' || '' }}
+      - if: failure()
+        uses: actions/upload-artifact@v7
+        with:
+          name: nightly-${{ matrix.part }}
+          path: |
+            build/nightly/logs
+            build/costliest.json
+            build/fuzz/found
 
   # The parts debian-12 and debian-13 start their own container, so they run on the host.
   readme:

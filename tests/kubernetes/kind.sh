@@ -7,6 +7,10 @@ if (($# < 3)); then
     sed -n '2,3s/^# //p' "$0" >&2
     exit 2
 fi
+if ! hash kind podman helm kubectl; then
+    echo "skipped: tests/kubernetes/README.md lists the tools that these tests need"
+    exit 77
+fi
 images=$("$here/images.sh" "${@:1:3}")
 work=$(mktemp -d)
 export KUBECONFIG=$work/kubeconfig KIND_CLUSTER_NAME=kvorum-test-$$

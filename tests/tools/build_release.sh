@@ -1,0 +1,36 @@
+#!/usr/bin/env bash
+# Builds an earlier release once for all checkouts, in ~/.cache/kvorum/releases, and links build/releases/COMMIT to it.
+# Its programs are in build/release/bin there. They are not optimized, because that compiles much faster.
+# Usage: build_release.sh COMMIT [--optimized]     with the flag, the link is build/releases/COMMIT-optimized
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+if (($# == 0)) || [[ ${2---optimized} != --optimized ]]; then
+    sed -n '2,4s/^# //p' tests/tools/build_release.sh >&2
+    exit 2
+fi
+if ! commit=$(git rev-parse --quiet --verify "$1^{commit}"); then
+    echo "build_release.sh: this clone lacks the commit $1. If it is shallow, run: git fetch --unshallow" >&2
+    exit 1
+fi
+variant=${2:+-optimized}
+tree=${XDG_CACHE_HOME:-$HOME/.cache}/kvorum/releases/$commit$variant
+mkdir -p "${tree%/*}" build/releases
+ln -sfn "$tree" "build/releases/$1$variant"
+
+exec 9>"$tree.lock"
+flock 9
+if [[ ! -e $tree/unpacked ]]; then
+    mkdir -p "$tree"
+    git archive "$commit" | tar -x -C "$tree"
+    touch "$tree/unpacked"
+fi
+cd "$tree"
+deploy/install-deps.sh # it can need a library that was dropped since
+[[ ! -e complete ]] || exit 0
+
+preset=quick
+[[ -z $variant ]] || preset=release
+KVORUM_WERROR=OFF KVORUM_OPTIMIZE_CORE=OFF cmake --preset "$preset" -B build/release >/dev/null
+cmake --build build/release --target kvorumd kvorumctl demo_broker node_driver
+[[ -n $variant ]] || client/java/build.sh
+touch complete
