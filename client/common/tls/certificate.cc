@@ -14,6 +14,7 @@
 
 #include "client/common/text/address_text.h"
 #include "client/common/tls/openssl_handles.h"
+#include "client/common/tls/pem_text.h"
 
 namespace kvorum::tls {
 namespace {
@@ -155,7 +156,8 @@ Time TimeOf(const ASN1_TIME* time) {
 
 Reading<std::vector<Certificate>> ParseCertificates(std::string_view pem) {
   std::vector<Certificate> certificates;
-  const BioHandle bio = ReaderOf(pem);
+  const std::string normalized = NormalizePem(pem);
+  const BioHandle bio = ReaderOf(normalized);
   ERR_clear_error();
   while (X509Handle x509{PEM_read_bio_X509_AUX(bio.get(), nullptr, nullptr, nullptr)}) {
     certificates.push_back(ReadFacts(std::move(x509)));

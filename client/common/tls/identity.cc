@@ -16,6 +16,7 @@
 
 #include "client/common/tls/java_trust.h"
 #include "client/common/tls/openssl_handles.h"
+#include "client/common/tls/pem_text.h"
 #include "client/common/tls/store_formats.h"
 
 namespace kvorum::tls {
@@ -76,7 +77,7 @@ std::string LoadCertificates(const std::string& path, std::string& pem,
   if (!text.value.has_value()) {
     return fmt::format("{}: {}", path, text.why);
   }
-  pem = *std::move(text.value);
+  pem = NormalizePem(*text.value);  // gRPC reads this text too
   Reading<std::vector<Certificate>> parsed = ParseCertificates(pem);
   if (!parsed.value.has_value()) {
     return fmt::format("{}: {}", path, parsed.why);

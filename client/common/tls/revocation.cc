@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "client/common/tls/openssl_handles.h"
+#include "client/common/tls/pem_text.h"
 
 namespace kvorum::tls {
 namespace {
@@ -54,7 +55,8 @@ bool IsRevoked(const Certificate& certificate, const Certificate& issuer,
 
 Revocations ParseRevocations(std::string_view pem, const std::vector<Certificate>& issuers) {
   Revocations found;
-  const BioHandle bio = ReaderOf(pem);
+  const std::string normalized = NormalizePem(pem);
+  const BioHandle bio = ReaderOf(normalized);
   ERR_clear_error();
   int count = 0;
   while (ListHandle list{PEM_read_bio_X509_CRL(bio.get(), nullptr, nullptr, nullptr)}) {
