@@ -108,9 +108,10 @@ class Server::Loop {
     for (const auto& [number, gone] : before) {
       acceptor_->Remove(number == port_ ? main_sockets_ : gone.sockets);
     }
-    for (const Client& client : clients_) {
+    for (Client& client : clients_) {
       if (const auto at = ports_.find(client.port);
-          at == ports_.end() || at->second.rules != client.rules) {
+          at == ports_.end() ||
+          (at->second.rules != client.rules && !AdoptAuthorities(client, at->second.rules))) {
         client.connection->Close("");
       }
     }
@@ -178,6 +179,7 @@ class Server::Loop {
   struct Client {
     uint16_t port = 0;
     std::shared_ptr<const PortRules> rules;
+    std::shared_ptr<const PortRules> first_rules;  // the TLS session points to their CAs
     std::shared_ptr<Connection> connection;
     std::string address;
     std::string owner;  // in the budgets: the certificate's principal, or else the address
@@ -264,7 +266,7 @@ class Server::Loop {
       ::close(fd);
       return;
     }
-    client.rules = port->second.rules;
+    client.first_rules = client.rules = port->second.rules;
     if (!client.rules->authorities.empty()) {
       client.ticket.own_authorities = {client.rules, &client.rules->authorities};
     }
@@ -294,6 +296,22 @@ class Server::Loop {
             .reserve = [this, at](size_t bytes) { return Reserve(*at, bytes); },
             .on_closed = [this, at](std::string_view problem) { OnClosed(at, problem); }});
     at->connection->Start();
+  }
+
+  // Returns true if `rules` only replace the port's CAs, and give the client the same identity.
+  bool AdoptAuthorities(Client& client, const std::shared_ptr<const PortRules>& rules) {
+    Port before = client.rules->port;
+    before.client_ca = rules->port.client_ca;
+    if (before != rules->port || !client.is_ready || client.rules->authorities.empty() ||
+        rules->authorities.empty()) {
+      return false;
+    }
+    client.rules = rules;
+    client.ticket.own_authorities = {rules, &rules->authorities};
+    const bool had_own_issuer = client.ticket.has_own_issuer;
+    const SSL* tls = client.connection->stream().tls();
+    return tls == nullptr || (admission_.Verify(*tls, client.ticket).ok() &&
+                              client.ticket.has_own_issuer == had_own_issuer);
   }
 
   absl::Status Identify(Client& client, Peer& peer) {
