@@ -96,6 +96,7 @@ const (
 	DataPlaneStatus_TenantProblem_CAUSE_LEASES      DataPlaneStatus_TenantProblem_Cause = 4 // likewise
 	DataPlaneStatus_TenantProblem_CAUSE_SHARED_PORT DataPlaneStatus_TenantProblem_Cause = 5 // it is anonymous, and other tenants use its port
 	DataPlaneStatus_TenantProblem_CAUSE_HISTORY     DataPlaneStatus_TenantProblem_Cause = 6 // its history is nearly full, and holds less than five minutes
+	DataPlaneStatus_TenantProblem_CAUSE_OPEN        DataPlaneStatus_TenantProblem_Cause = 7 // strangers can write, although it has a password or a client CA
 )
 
 // Enum value maps for DataPlaneStatus_TenantProblem_Cause.
@@ -108,6 +109,7 @@ var (
 		4: "CAUSE_LEASES",
 		5: "CAUSE_SHARED_PORT",
 		6: "CAUSE_HISTORY",
+		7: "CAUSE_OPEN",
 	}
 	DataPlaneStatus_TenantProblem_Cause_value = map[string]int32{
 		"CAUSE_UNSPECIFIED": 0,
@@ -117,6 +119,7 @@ var (
 		"CAUSE_LEASES":      4,
 		"CAUSE_SHARED_PORT": 5,
 		"CAUSE_HISTORY":     6,
+		"CAUSE_OPEN":        7,
 	}
 )
 
@@ -2809,7 +2812,7 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x05cause\x18\x01 \x01(\tR\x05cause\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x120\n" +
 	"\x14empty_data_directory\x18\x03 \x01(\bR\x12emptyDataDirectory\x12,\n" +
-	"\x12other_directory_id\x18\x04 \x01(\tR\x10otherDirectoryId\"\xec\x1d\n" +
+	"\x12other_directory_id\x18\x04 \x01(\tR\x10otherDirectoryId\"\xfc\x1d\n" +
 	"\x0fDataPlaneStatus\x12!\n" +
 	"\fbroker_count\x18\x01 \x01(\x05R\vbrokerCount\x12.\n" +
 	"\x13active_broker_count\x18\x02 \x01(\x05R\x11activeBrokerCount\x12%\n" +
@@ -2863,11 +2866,11 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x0ehistory_memory\x18\x03 \x01(\x03R\rhistoryMemory\x12(\n" +
 	"\x10memory_at_limits\x18\x04 \x01(\x03R\x0ememoryAtLimits\x12$\n" +
 	"\x0edisk_at_limits\x18\x05 \x01(\x03R\fdiskAtLimits\x12\x1b\n" +
-	"\tdisk_size\x18\x06 \x01(\x03R\bdiskSize\x1a\x92\x02\n" +
+	"\tdisk_size\x18\x06 \x01(\x03R\bdiskSize\x1a\xa2\x02\n" +
 	"\rTenantProblem\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12D\n" +
 	"\x05cause\x18\x02 \x01(\x0e2..kvorum.v1.DataPlaneStatus.TenantProblem.CauseR\x05cause\x12\x18\n" +
-	"\apercent\x18\x03 \x01(\x03R\apercent\"\x8c\x01\n" +
+	"\apercent\x18\x03 \x01(\x03R\apercent\"\x9c\x01\n" +
 	"\x05Cause\x12\x15\n" +
 	"\x11CAUSE_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fCAUSE_IMPORT\x10\x01\x12\x0e\n" +
@@ -2877,7 +2880,9 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"CAUSE_KEYS\x10\x03\x12\x10\n" +
 	"\fCAUSE_LEASES\x10\x04\x12\x15\n" +
 	"\x11CAUSE_SHARED_PORT\x10\x05\x12\x11\n" +
-	"\rCAUSE_HISTORY\x10\x06\x1a\x91\x01\n" +
+	"\rCAUSE_HISTORY\x10\x06\x12\x0e\n" +
+	"\n" +
+	"CAUSE_OPEN\x10\a\x1a\x91\x01\n" +
 	"\x12DeclinedPartitions\x12\x1b\n" +
 	"\tbroker_id\x18\x01 \x01(\x05R\bbrokerId\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12+\n" +

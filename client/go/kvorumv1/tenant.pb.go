@@ -20,6 +20,60 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// What a stranger, which is a client without a password and without a certificate, can do in a
+// tenant. A higher value allows more.
+type TenantStrangerAccess int32
+
+const (
+	TenantStrangerAccess_TENANT_STRANGER_ACCESS_UNSPECIFIED TenantStrangerAccess = 0 // from a controller of 0.7 or earlier
+	TenantStrangerAccess_TENANT_STRANGER_ACCESS_NONE        TenantStrangerAccess = 1
+	TenantStrangerAccess_TENANT_STRANGER_ACCESS_READ        TenantStrangerAccess = 2
+	TenantStrangerAccess_TENANT_STRANGER_ACCESS_WRITE       TenantStrangerAccess = 3
+)
+
+// Enum value maps for TenantStrangerAccess.
+var (
+	TenantStrangerAccess_name = map[int32]string{
+		0: "TENANT_STRANGER_ACCESS_UNSPECIFIED",
+		1: "TENANT_STRANGER_ACCESS_NONE",
+		2: "TENANT_STRANGER_ACCESS_READ",
+		3: "TENANT_STRANGER_ACCESS_WRITE",
+	}
+	TenantStrangerAccess_value = map[string]int32{
+		"TENANT_STRANGER_ACCESS_UNSPECIFIED": 0,
+		"TENANT_STRANGER_ACCESS_NONE":        1,
+		"TENANT_STRANGER_ACCESS_READ":        2,
+		"TENANT_STRANGER_ACCESS_WRITE":       3,
+	}
+)
+
+func (x TenantStrangerAccess) Enum() *TenantStrangerAccess {
+	p := new(TenantStrangerAccess)
+	*p = x
+	return p
+}
+
+func (x TenantStrangerAccess) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (TenantStrangerAccess) Descriptor() protoreflect.EnumDescriptor {
+	return file_kvorum_v1_tenant_proto_enumTypes[0].Descriptor()
+}
+
+func (TenantStrangerAccess) Type() protoreflect.EnumType {
+	return &file_kvorum_v1_tenant_proto_enumTypes[0]
+}
+
+func (x TenantStrangerAccess) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use TenantStrangerAccess.Descriptor instead.
+func (TenantStrangerAccess) EnumDescriptor() ([]byte, []int) {
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{0}
+}
+
 type ReadTenantRequest_Content int32
 
 const (
@@ -59,11 +113,11 @@ func (x ReadTenantRequest_Content) String() string {
 }
 
 func (ReadTenantRequest_Content) Descriptor() protoreflect.EnumDescriptor {
-	return file_kvorum_v1_tenant_proto_enumTypes[0].Descriptor()
+	return file_kvorum_v1_tenant_proto_enumTypes[1].Descriptor()
 }
 
 func (ReadTenantRequest_Content) Type() protoreflect.EnumType {
-	return &file_kvorum_v1_tenant_proto_enumTypes[0]
+	return &file_kvorum_v1_tenant_proto_enumTypes[1]
 }
 
 func (x ReadTenantRequest_Content) Number() protoreflect.EnumNumber {
@@ -111,11 +165,11 @@ func (x ListTenantChangesResponse_Change_Kind) String() string {
 }
 
 func (ListTenantChangesResponse_Change_Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_kvorum_v1_tenant_proto_enumTypes[1].Descriptor()
+	return file_kvorum_v1_tenant_proto_enumTypes[2].Descriptor()
 }
 
 func (ListTenantChangesResponse_Change_Kind) Type() protoreflect.EnumType {
-	return &file_kvorum_v1_tenant_proto_enumTypes[1]
+	return &file_kvorum_v1_tenant_proto_enumTypes[2]
 }
 
 func (x ListTenantChangesResponse_Change_Kind) Number() protoreflect.EnumNumber {
@@ -375,9 +429,10 @@ type TenantInfo struct {
 	HistoryBytes      int64                  `protobuf:"varint,10,opt,name=history_bytes,json=historyBytes,proto3" json:"history_bytes,omitempty"`
 	LeaseCount        int64                  `protobuf:"varint,11,opt,name=lease_count,json=leaseCount,proto3" json:"lease_count,omitempty"`
 	// The bytes that each controller needs if the tenant reaches its limits.
-	MemoryAtLimits int64       `protobuf:"varint,20,opt,name=memory_at_limits,json=memoryAtLimits,proto3" json:"memory_at_limits,omitempty"`
-	DiskAtLimits   int64       `protobuf:"varint,21,opt,name=disk_at_limits,json=diskAtLimits,proto3" json:"disk_at_limits,omitempty"`
-	Port           *TenantPort `protobuf:"bytes,12,opt,name=port,proto3" json:"port,omitempty"`
+	MemoryAtLimits int64                `protobuf:"varint,20,opt,name=memory_at_limits,json=memoryAtLimits,proto3" json:"memory_at_limits,omitempty"`
+	DiskAtLimits   int64                `protobuf:"varint,21,opt,name=disk_at_limits,json=diskAtLimits,proto3" json:"disk_at_limits,omitempty"`
+	Port           *TenantPort          `protobuf:"bytes,12,opt,name=port,proto3" json:"port,omitempty"`
+	StrangerAccess TenantStrangerAccess `protobuf:"varint,13,opt,name=stranger_access,json=strangerAccess,proto3,enum=kvorum.v1.TenantStrangerAccess" json:"stranger_access,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -510,17 +565,25 @@ func (x *TenantInfo) GetPort() *TenantPort {
 	return nil
 }
 
+func (x *TenantInfo) GetStrangerAccess() TenantStrangerAccess {
+	if x != nil {
+		return x.StrangerAccess
+	}
+	return TenantStrangerAccess_TENANT_STRANGER_ACCESS_UNSPECIFIED
+}
+
 type CreateTenantRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	ClusterId     string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"` // 1 to 63 letters, digits, '.', '_' and '-'
-	Limits        *TenantLimits          `protobuf:"bytes,3,opt,name=limits,proto3" json:"limits,omitempty"`
-	Bindings      []*TenantBinding       `protobuf:"bytes,4,rep,name=bindings,proto3" json:"bindings,omitempty"` // at most 100
-	Options       *WriteOptions          `protobuf:"bytes,5,opt,name=options,proto3" json:"options,omitempty"`
-	Port          *TenantPort            `protobuf:"bytes,6,opt,name=port,proto3" json:"port,omitempty"`
-	Changes       []*TenantBindingChange `protobuf:"bytes,7,rep,name=changes,proto3" json:"changes,omitempty"` // applied after `bindings`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	ClusterId      string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	Name           string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"` // 1 to 63 letters, digits, '.', '_' and '-'
+	Limits         *TenantLimits          `protobuf:"bytes,3,opt,name=limits,proto3" json:"limits,omitempty"`
+	Bindings       []*TenantBinding       `protobuf:"bytes,4,rep,name=bindings,proto3" json:"bindings,omitempty"` // at most 100
+	Options        *WriteOptions          `protobuf:"bytes,5,opt,name=options,proto3" json:"options,omitempty"`
+	Port           *TenantPort            `protobuf:"bytes,6,opt,name=port,proto3" json:"port,omitempty"`
+	Changes        []*TenantBindingChange `protobuf:"bytes,7,rep,name=changes,proto3" json:"changes,omitempty"`                                      // applied after `bindings`
+	AllowAnonymous bool                   `protobuf:"varint,8,opt,name=allow_anonymous,json=allowAnonymous,proto3" json:"allow_anonymous,omitempty"` // as in AlterTenantRequest
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *CreateTenantRequest) Reset() {
@@ -602,6 +665,13 @@ func (x *CreateTenantRequest) GetChanges() []*TenantBindingChange {
 	return nil
 }
 
+func (x *CreateTenantRequest) GetAllowAnonymous() bool {
+	if x != nil {
+		return x.AllowAnonymous
+	}
+	return false
+}
+
 type CreateTenantResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Header        *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
@@ -655,17 +725,20 @@ func (x *CreateTenantResponse) GetTenant() *TenantInfo {
 }
 
 type AlterTenantRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	ClusterId     string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Limits        *TenantLimits          `protobuf:"bytes,3,opt,name=limits,proto3" json:"limits,omitempty"`
-	Bind          []*TenantBinding       `protobuf:"bytes,4,rep,name=bind,proto3" json:"bind,omitempty"`     // each replaces its principal's binding, with the password
-	Unbind        []string               `protobuf:"bytes,5,rep,name=unbind,proto3" json:"unbind,omitempty"` // principals; one that is not bound is ignored
-	Options       *WriteOptions          `protobuf:"bytes,6,opt,name=options,proto3" json:"options,omitempty"`
-	Port          *TenantPort            `protobuf:"bytes,7,opt,name=port,proto3" json:"port,omitempty"`
-	Changes       []*TenantBindingChange `protobuf:"bytes,8,rep,name=changes,proto3" json:"changes,omitempty"` // applied after `unbind` and `bind`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	Name      string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Limits    *TenantLimits          `protobuf:"bytes,3,opt,name=limits,proto3" json:"limits,omitempty"`
+	Bind      []*TenantBinding       `protobuf:"bytes,4,rep,name=bind,proto3" json:"bind,omitempty"`     // each replaces its principal's binding, with the password
+	Unbind    []string               `protobuf:"bytes,5,rep,name=unbind,proto3" json:"unbind,omitempty"` // principals; one that is not bound is ignored
+	Options   *WriteOptions          `protobuf:"bytes,6,opt,name=options,proto3" json:"options,omitempty"`
+	Port      *TenantPort            `protobuf:"bytes,7,opt,name=port,proto3" json:"port,omitempty"`
+	Changes   []*TenantBindingChange `protobuf:"bytes,8,rep,name=changes,proto3" json:"changes,omitempty"` // applied after `unbind` and `bind`
+	// Confirms anonymous access. Without it, a request is refused if it widens that access without
+	// naming User:ANONYMOUS, or if it combines it with a password, a user or a client CA.
+	AllowAnonymous bool `protobuf:"varint,9,opt,name=allow_anonymous,json=allowAnonymous,proto3" json:"allow_anonymous,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *AlterTenantRequest) Reset() {
@@ -752,6 +825,13 @@ func (x *AlterTenantRequest) GetChanges() []*TenantBindingChange {
 		return x.Changes
 	}
 	return nil
+}
+
+func (x *AlterTenantRequest) GetAllowAnonymous() bool {
+	if x != nil {
+		return x.AllowAnonymous
+	}
+	return false
 }
 
 type AlterTenantResponse struct {
@@ -926,9 +1006,16 @@ type ImportTenantRequest struct {
 	Options *WriteOptions              `protobuf:"bytes,7,opt,name=options,proto3" json:"options,omitempty"`
 	// If present, `begin` checks these, and `finish` replaces the tenant's users and roles with them.
 	// That turns authentication on, and needs a port of its own.
-	Users         *ImportTenantRequest_Users `protobuf:"bytes,8,opt,name=users,proto3" json:"users,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Users *ImportTenantRequest_Users `protobuf:"bytes,8,opt,name=users,proto3" json:"users,omitempty"`
+	// The tenant's record in a backup, in place of `users`. `finish` restores its bindings and roles.
+	// If the tenant does not exist, `begin` creates it with those and with the port and the limits.
+	SavedSettings *TenantRecord `protobuf:"bytes,9,opt,name=saved_settings,json=savedSettings,proto3" json:"saved_settings,omitempty"`
+	// What strangers could do where the file was saved. `begin` and `finish` are refused if they could
+	// do more in the tenant, unless `allow_anonymous` is set.
+	FileStrangerAccess TenantStrangerAccess `protobuf:"varint,10,opt,name=file_stranger_access,json=fileStrangerAccess,proto3,enum=kvorum.v1.TenantStrangerAccess" json:"file_stranger_access,omitempty"`
+	AllowAnonymous     bool                 `protobuf:"varint,11,opt,name=allow_anonymous,json=allowAnonymous,proto3" json:"allow_anonymous,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *ImportTenantRequest) Reset() {
@@ -1030,6 +1117,27 @@ func (x *ImportTenantRequest) GetUsers() *ImportTenantRequest_Users {
 	return nil
 }
 
+func (x *ImportTenantRequest) GetSavedSettings() *TenantRecord {
+	if x != nil {
+		return x.SavedSettings
+	}
+	return nil
+}
+
+func (x *ImportTenantRequest) GetFileStrangerAccess() TenantStrangerAccess {
+	if x != nil {
+		return x.FileStrangerAccess
+	}
+	return TenantStrangerAccess_TENANT_STRANGER_ACCESS_UNSPECIFIED
+}
+
+func (x *ImportTenantRequest) GetAllowAnonymous() bool {
+	if x != nil {
+		return x.AllowAnonymous
+	}
+	return false
+}
+
 type isImportTenantRequest_Step interface {
 	isImportTenantRequest_Step()
 }
@@ -1053,11 +1161,15 @@ func (*ImportTenantRequest_Content_) isImportTenantRequest_Step() {}
 func (*ImportTenantRequest_Finish_) isImportTenantRequest_Step() {}
 
 type ImportTenantResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Header        *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
-	Revision      int64                  `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"` // after `finish`, the tenant's new revision
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Header   *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	Revision int64                  `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"` // after `finish`, the tenant's new revision
+	// After `begin`, the longest time to live of up to five minutes among the deleted leases that had
+	// keys. Their holders can assume for that long that they have a lock, so `finish` should wait.
+	LockWaitMs       int64 `protobuf:"varint,3,opt,name=lock_wait_ms,json=lockWaitMs,proto3" json:"lock_wait_ms,omitempty"`
+	LongerLeaseCount int64 `protobuf:"varint,4,opt,name=longer_lease_count,json=longerLeaseCount,proto3" json:"longer_lease_count,omitempty"` // of the deleted leases with keys and a longer time to live
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ImportTenantResponse) Reset() {
@@ -1100,6 +1212,20 @@ func (x *ImportTenantResponse) GetHeader() *ResponseHeader {
 func (x *ImportTenantResponse) GetRevision() int64 {
 	if x != nil {
 		return x.Revision
+	}
+	return 0
+}
+
+func (x *ImportTenantResponse) GetLockWaitMs() int64 {
+	if x != nil {
+		return x.LockWaitMs
+	}
+	return 0
+}
+
+func (x *ImportTenantResponse) GetLongerLeaseCount() int64 {
+	if x != nil {
+		return x.LongerLeaseCount
 	}
 	return 0
 }
@@ -1233,9 +1359,12 @@ type ReadTenantRequest struct {
 	Prefix    []byte                    `protobuf:"bytes,5,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	Revision  int64                     `protobuf:"varint,6,opt,name=revision,proto3" json:"revision,omitempty"` // 0 for the newest; it can be one that clients have compacted
 	// A later page has the first one's revision, and continues after the last key or lease.
-	AfterKey      []byte `protobuf:"bytes,7,opt,name=after_key,json=afterKey,proto3" json:"after_key,omitempty"`
-	AfterLease    *int64 `protobuf:"varint,8,opt,name=after_lease,json=afterLease,proto3,oneof" json:"after_lease,omitempty"`
-	TimeMs        int64  `protobuf:"varint,9,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"` // if `revision` is 0, chooses the one of this time, in Unix milliseconds
+	AfterKey   []byte `protobuf:"bytes,7,opt,name=after_key,json=afterKey,proto3" json:"after_key,omitempty"`
+	AfterLease *int64 `protobuf:"varint,8,opt,name=after_lease,json=afterLease,proto3,oneof" json:"after_lease,omitempty"`
+	TimeMs     int64  `protobuf:"varint,9,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`           // if `revision` is 0, chooses the one of this time, in Unix milliseconds
+	WithUsers  bool   `protobuf:"varint,10,opt,name=with_users,json=withUsers,proto3" json:"with_users,omitempty"` // asks for `users` and `stranger_access`
+	// Asks for Difference.was_rewritten, and for the keys that were created and deleted since.
+	WithRewritten bool `protobuf:"varint,11,opt,name=with_rewritten,json=withRewritten,proto3" json:"with_rewritten,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1333,19 +1462,35 @@ func (x *ReadTenantRequest) GetTimeMs() int64 {
 	return 0
 }
 
+func (x *ReadTenantRequest) GetWithUsers() bool {
+	if x != nil {
+		return x.WithUsers
+	}
+	return false
+}
+
+func (x *ReadTenantRequest) GetWithRewritten() bool {
+	if x != nil {
+		return x.WithRewritten
+	}
+	return false
+}
+
 type ReadTenantResponse struct {
-	state         protoimpl.MessageState           `protogen:"open.v1"`
-	Header        *ResponseHeader                  `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
-	TenantId      uint64                           `protobuf:"fixed64,2,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
-	Revision      int64                            `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
-	HasMore       bool                             `protobuf:"varint,4,opt,name=has_more,json=hasMore,proto3" json:"has_more,omitempty"` // it can be set in an empty page
-	LastKey       []byte                           `protobuf:"bytes,5,opt,name=last_key,json=lastKey,proto3" json:"last_key,omitempty"`  // that was examined, if there are more
-	Keys          []*TenantKey                     `protobuf:"bytes,6,rep,name=keys,proto3" json:"keys,omitempty"`
-	Sizes         []*ReadTenantResponse_Size       `protobuf:"bytes,7,rep,name=sizes,proto3" json:"sizes,omitempty"`
-	Leases        []*TenantLeaseRecord             `protobuf:"bytes,8,rep,name=leases,proto3" json:"leases,omitempty"`
-	Differences   []*ReadTenantResponse_Difference `protobuf:"bytes,9,rep,name=differences,proto3" json:"differences,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState           `protogen:"open.v1"`
+	Header         *ResponseHeader                  `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	TenantId       uint64                           `protobuf:"fixed64,2,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
+	Revision       int64                            `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
+	HasMore        bool                             `protobuf:"varint,4,opt,name=has_more,json=hasMore,proto3" json:"has_more,omitempty"` // it can be set in an empty page
+	LastKey        []byte                           `protobuf:"bytes,5,opt,name=last_key,json=lastKey,proto3" json:"last_key,omitempty"`  // that was examined, if there are more
+	Keys           []*TenantKey                     `protobuf:"bytes,6,rep,name=keys,proto3" json:"keys,omitempty"`
+	Sizes          []*ReadTenantResponse_Size       `protobuf:"bytes,7,rep,name=sizes,proto3" json:"sizes,omitempty"`
+	Leases         []*TenantLeaseRecord             `protobuf:"bytes,8,rep,name=leases,proto3" json:"leases,omitempty"`
+	Differences    []*ReadTenantResponse_Difference `protobuf:"bytes,9,rep,name=differences,proto3" json:"differences,omitempty"`
+	Users          *ImportTenantRequest_Users       `protobuf:"bytes,10,opt,name=users,proto3" json:"users,omitempty"` // the present ones; a password has only its bcrypt hash
+	StrangerAccess TenantStrangerAccess             `protobuf:"varint,11,opt,name=stranger_access,json=strangerAccess,proto3,enum=kvorum.v1.TenantStrangerAccess" json:"stranger_access,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ReadTenantResponse) Reset() {
@@ -1439,6 +1584,20 @@ func (x *ReadTenantResponse) GetDifferences() []*ReadTenantResponse_Difference {
 		return x.Differences
 	}
 	return nil
+}
+
+func (x *ReadTenantResponse) GetUsers() *ImportTenantRequest_Users {
+	if x != nil {
+		return x.Users
+	}
+	return nil
+}
+
+func (x *ReadTenantResponse) GetStrangerAccess() TenantStrangerAccess {
+	if x != nil {
+		return x.StrangerAccess
+	}
+	return TenantStrangerAccess_TENANT_STRANGER_ACCESS_UNSPECIFIED
 }
 
 type ListTenantChangesRequest struct {
@@ -2123,8 +2282,10 @@ type ReadTenantResponse_Difference struct {
 	EarlierModRevision int64                  `protobuf:"varint,2,opt,name=earlier_mod_revision,json=earlierModRevision,proto3" json:"earlier_mod_revision,omitempty"` // 0 if the key did not exist
 	ModRevision        int64                  `protobuf:"varint,3,opt,name=mod_revision,json=modRevision,proto3" json:"mod_revision,omitempty"`                        // 0 if it does not exist now
 	HasLease           bool                   `protobuf:"varint,4,opt,name=has_lease,json=hasLease,proto3" json:"has_lease,omitempty"`                                 // then or now
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// The key is deleted, and its last value is not the one that it had at the revision.
+	WasRewritten  bool `protobuf:"varint,5,opt,name=was_rewritten,json=wasRewritten,proto3" json:"was_rewritten,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReadTenantResponse_Difference) Reset() {
@@ -2181,6 +2342,13 @@ func (x *ReadTenantResponse_Difference) GetModRevision() int64 {
 func (x *ReadTenantResponse_Difference) GetHasLease() bool {
 	if x != nil {
 		return x.HasLease
+	}
+	return false
+}
+
+func (x *ReadTenantResponse_Difference) GetWasRewritten() bool {
+	if x != nil {
+		return x.WasRewritten
 	}
 	return false
 }
@@ -2262,11 +2430,12 @@ func (x *ListTenantChangesResponse_Change) GetOrigin() *TenantOrigin {
 }
 
 type UndoTenantRequest_Key struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	ModRevision   int64                  `protobuf:"varint,2,opt,name=mod_revision,json=modRevision,proto3" json:"mod_revision,omitempty"` // that it must have now; 0 if it must not exist
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Key            []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	ModRevision    int64                  `protobuf:"varint,2,opt,name=mod_revision,json=modRevision,proto3" json:"mod_revision,omitempty"`            // that it must have now; 0 if it must not exist
+	TakesLastValue bool                   `protobuf:"varint,3,opt,name=takes_last_value,json=takesLastValue,proto3" json:"takes_last_value,omitempty"` // a deleted key gets its last value instead of that at `revision`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *UndoTenantRequest_Key) Reset() {
@@ -2313,6 +2482,13 @@ func (x *UndoTenantRequest_Key) GetModRevision() int64 {
 	return 0
 }
 
+func (x *UndoTenantRequest_Key) GetTakesLastValue() bool {
+	if x != nil {
+		return x.TakesLastValue
+	}
+	return false
+}
+
 var File_kvorum_v1_tenant_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_tenant_proto_rawDesc = "" +
@@ -2345,7 +2521,7 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\n" +
 	"_read_onlyB\n" +
 	"\n" +
-	"\b_is_root\"\xf7\x05\n" +
+	"\b_is_root\"\xc1\x06\n" +
 	"\n" +
 	"TenantInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
@@ -2363,7 +2539,8 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"leaseCount\x12(\n" +
 	"\x10memory_at_limits\x18\x14 \x01(\x03R\x0ememoryAtLimits\x12$\n" +
 	"\x0edisk_at_limits\x18\x15 \x01(\x03R\fdiskAtLimits\x12)\n" +
-	"\x04port\x18\f \x01(\v2\x15.kvorum.v1.TenantPortR\x04port\x1a\xeb\x01\n" +
+	"\x04port\x18\f \x01(\v2\x15.kvorum.v1.TenantPortR\x04port\x12H\n" +
+	"\x0fstranger_access\x18\r \x01(\x0e2\x1f.kvorum.v1.TenantStrangerAccessR\x0estrangerAccess\x1a\xeb\x01\n" +
 	"\aBinding\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x1b\n" +
 	"\tread_only\x18\x02 \x01(\bR\breadOnly\x12!\n" +
@@ -2375,7 +2552,7 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\x04salt\x18\a \x01(\fR\x04salt\x12\x1e\n" +
 	"\n" +
 	"iterations\x18\b \x01(\x05R\n" +
-	"iterations\"\xc7\x02\n" +
+	"iterations\"\xf0\x02\n" +
 	"\x13CreateTenantRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
@@ -2384,10 +2561,11 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\bbindings\x18\x04 \x03(\v2\x18.kvorum.v1.TenantBindingR\bbindings\x121\n" +
 	"\aoptions\x18\x05 \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\x12)\n" +
 	"\x04port\x18\x06 \x01(\v2\x15.kvorum.v1.TenantPortR\x04port\x128\n" +
-	"\achanges\x18\a \x03(\v2\x1e.kvorum.v1.TenantBindingChangeR\achanges\"x\n" +
+	"\achanges\x18\a \x03(\v2\x1e.kvorum.v1.TenantBindingChangeR\achanges\x12'\n" +
+	"\x0fallow_anonymous\x18\b \x01(\bR\x0eallowAnonymous\"x\n" +
 	"\x14CreateTenantResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12-\n" +
-	"\x06tenant\x18\x02 \x01(\v2\x15.kvorum.v1.TenantInfoR\x06tenant\"\xd6\x02\n" +
+	"\x06tenant\x18\x02 \x01(\v2\x15.kvorum.v1.TenantInfoR\x06tenant\"\xff\x02\n" +
 	"\x12AlterTenantRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
@@ -2397,7 +2575,8 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\x06unbind\x18\x05 \x03(\tR\x06unbind\x121\n" +
 	"\aoptions\x18\x06 \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\x12)\n" +
 	"\x04port\x18\a \x01(\v2\x15.kvorum.v1.TenantPortR\x04port\x128\n" +
-	"\achanges\x18\b \x03(\v2\x1e.kvorum.v1.TenantBindingChangeR\achanges\"w\n" +
+	"\achanges\x18\b \x03(\v2\x1e.kvorum.v1.TenantBindingChangeR\achanges\x12'\n" +
+	"\x0fallow_anonymous\x18\t \x01(\bR\x0eallowAnonymous\"w\n" +
 	"\x13AlterTenantResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12-\n" +
 	"\x06tenant\x18\x02 \x01(\v2\x15.kvorum.v1.TenantInfoR\x06tenant\"{\n" +
@@ -2407,7 +2586,7 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x121\n" +
 	"\aoptions\x18\x03 \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\"I\n" +
 	"\x14DeleteTenantResponse\x121\n" +
-	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\"\xf7\x05\n" +
+	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\"\xb3\a\n" +
 	"\x13ImportTenantRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
@@ -2417,7 +2596,11 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\acontent\x18\x05 \x01(\v2&.kvorum.v1.ImportTenantRequest.ContentH\x00R\acontent\x12?\n" +
 	"\x06finish\x18\x06 \x01(\v2%.kvorum.v1.ImportTenantRequest.FinishH\x00R\x06finish\x121\n" +
 	"\aoptions\x18\a \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\x12:\n" +
-	"\x05users\x18\b \x01(\v2$.kvorum.v1.ImportTenantRequest.UsersR\x05users\x1a=\n" +
+	"\x05users\x18\b \x01(\v2$.kvorum.v1.ImportTenantRequest.UsersR\x05users\x12>\n" +
+	"\x0esaved_settings\x18\t \x01(\v2\x17.kvorum.v1.TenantRecordR\rsavedSettings\x12Q\n" +
+	"\x14file_stranger_access\x18\n" +
+	" \x01(\x0e2\x1f.kvorum.v1.TenantStrangerAccessR\x12fileStrangerAccess\x12'\n" +
+	"\x0fallow_anonymous\x18\v \x01(\bR\x0eallowAnonymous\x1a=\n" +
 	"\x05Begin\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x03R\brevision\x12\x18\n" +
 	"\areplace\x18\x02 \x01(\bR\areplace\x1ai\n" +
@@ -2431,10 +2614,13 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\x05Users\x12.\n" +
 	"\x05users\x18\x01 \x03(\v2\x18.kvorum.v1.TenantBindingR\x05users\x12+\n" +
 	"\x05roles\x18\x02 \x03(\v2\x15.kvorum.v1.TenantRoleR\x05rolesB\x06\n" +
-	"\x04step\"e\n" +
+	"\x04step\"\xb5\x01\n" +
 	"\x14ImportTenantResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12\x1a\n" +
-	"\brevision\x18\x02 \x01(\x03R\brevision\"\x98\x01\n" +
+	"\brevision\x18\x02 \x01(\x03R\brevision\x12 \n" +
+	"\flock_wait_ms\x18\x03 \x01(\x03R\n" +
+	"lockWaitMs\x12,\n" +
+	"\x12longer_lease_count\x18\x04 \x01(\x03R\x10longerLeaseCount\"\x98\x01\n" +
 	"\x12ListTenantsRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
@@ -2444,7 +2630,7 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"with_salts\x18\x04 \x01(\bR\twithSalts\"y\n" +
 	"\x13ListTenantsResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12/\n" +
-	"\atenants\x18\x02 \x03(\v2\x15.kvorum.v1.TenantInfoR\atenants\"\xce\x03\n" +
+	"\atenants\x18\x02 \x03(\v2\x15.kvorum.v1.TenantInfoR\atenants\"\x94\x04\n" +
 	"\x11ReadTenantRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
@@ -2456,14 +2642,18 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\tafter_key\x18\a \x01(\fR\bafterKey\x12$\n" +
 	"\vafter_lease\x18\b \x01(\x03H\x00R\n" +
 	"afterLease\x88\x01\x01\x12\x17\n" +
-	"\atime_ms\x18\t \x01(\x03R\x06timeMs\"t\n" +
+	"\atime_ms\x18\t \x01(\x03R\x06timeMs\x12\x1d\n" +
+	"\n" +
+	"with_users\x18\n" +
+	" \x01(\bR\twithUsers\x12%\n" +
+	"\x0ewith_rewritten\x18\v \x01(\bR\rwithRewritten\"t\n" +
 	"\aContent\x12\x17\n" +
 	"\x13CONTENT_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fCONTENT_KEYS\x10\x01\x12\x11\n" +
 	"\rCONTENT_SIZES\x10\x02\x12\x12\n" +
 	"\x0eCONTENT_LEASES\x10\x03\x12\x17\n" +
 	"\x13CONTENT_DIFFERENCES\x10\x04B\x0e\n" +
-	"\f_after_lease\"\xdf\x04\n" +
+	"\f_after_lease\"\x8a\x06\n" +
 	"\x12ReadTenantResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12\x1b\n" +
 	"\ttenant_id\x18\x02 \x01(\x06R\btenantId\x12\x1a\n" +
@@ -2473,16 +2663,20 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\x04keys\x18\x06 \x03(\v2\x14.kvorum.v1.TenantKeyR\x04keys\x128\n" +
 	"\x05sizes\x18\a \x03(\v2\".kvorum.v1.ReadTenantResponse.SizeR\x05sizes\x124\n" +
 	"\x06leases\x18\b \x03(\v2\x1c.kvorum.v1.TenantLeaseRecordR\x06leases\x12J\n" +
-	"\vdifferences\x18\t \x03(\v2(.kvorum.v1.ReadTenantResponse.DifferenceR\vdifferences\x1a.\n" +
+	"\vdifferences\x18\t \x03(\v2(.kvorum.v1.ReadTenantResponse.DifferenceR\vdifferences\x12:\n" +
+	"\x05users\x18\n" +
+	" \x01(\v2$.kvorum.v1.ImportTenantRequest.UsersR\x05users\x12H\n" +
+	"\x0fstranger_access\x18\v \x01(\x0e2\x1f.kvorum.v1.TenantStrangerAccessR\x0estrangerAccess\x1a.\n" +
 	"\x04Size\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
-	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\x1a\x90\x01\n" +
+	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\x1a\xb5\x01\n" +
 	"\n" +
 	"Difference\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x120\n" +
 	"\x14earlier_mod_revision\x18\x02 \x01(\x03R\x12earlierModRevision\x12!\n" +
 	"\fmod_revision\x18\x03 \x01(\x03R\vmodRevision\x12\x1b\n" +
-	"\thas_lease\x18\x04 \x01(\bR\bhasLease\"\xa2\x02\n" +
+	"\thas_lease\x18\x04 \x01(\bR\bhasLease\x12#\n" +
+	"\rwas_rewritten\x18\x05 \x01(\bR\fwasRewritten\"\xa2\x02\n" +
 	"\x18ListTenantChangesRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
@@ -2511,20 +2705,26 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fKIND_CREATED\x10\x01\x12\x10\n" +
 	"\fKIND_CHANGED\x10\x02\x12\x10\n" +
-	"\fKIND_DELETED\x10\x03\"\x87\x02\n" +
+	"\fKIND_DELETED\x10\x03\"\xb1\x02\n" +
 	"\x11UndoTenantRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x121\n" +
 	"\aoptions\x18\x03 \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\x12\x1a\n" +
 	"\brevision\x18\x04 \x01(\x03R\brevision\x124\n" +
-	"\x04keys\x18\x05 \x03(\v2 .kvorum.v1.UndoTenantRequest.KeyR\x04keys\x1a:\n" +
+	"\x04keys\x18\x05 \x03(\v2 .kvorum.v1.UndoTenantRequest.KeyR\x04keys\x1ad\n" +
 	"\x03Key\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12!\n" +
-	"\fmod_revision\x18\x02 \x01(\x03R\vmodRevision\"c\n" +
+	"\fmod_revision\x18\x02 \x01(\x03R\vmodRevision\x12(\n" +
+	"\x10takes_last_value\x18\x03 \x01(\bR\x0etakesLastValue\"c\n" +
 	"\x12UndoTenantResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12\x1a\n" +
-	"\brevision\x18\x02 \x01(\x03R\brevision2\x84\x06\n" +
+	"\brevision\x18\x02 \x01(\x03R\brevision*\xa2\x01\n" +
+	"\x14TenantStrangerAccess\x12&\n" +
+	"\"TENANT_STRANGER_ACCESS_UNSPECIFIED\x10\x00\x12\x1f\n" +
+	"\x1bTENANT_STRANGER_ACCESS_NONE\x10\x01\x12\x1f\n" +
+	"\x1bTENANT_STRANGER_ACCESS_READ\x10\x02\x12 \n" +
+	"\x1cTENANT_STRANGER_ACCESS_WRITE\x10\x032\x84\x06\n" +
 	"\rTenantService\x12]\n" +
 	"\fCreateTenant\x12\x1e.kvorum.v1.CreateTenantRequest\x1a\x1f.kvorum.v1.CreateTenantResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x03\x12Z\n" +
 	"\vAlterTenant\x12\x1d.kvorum.v1.AlterTenantRequest\x1a\x1e.kvorum.v1.AlterTenantResponse\"\f\xda\xe2\x18\x04\b\x02\x10\a\xe0\xe2\x18\x03\x12]\n" +
@@ -2550,122 +2750,129 @@ func file_kvorum_v1_tenant_proto_rawDescGZIP() []byte {
 	return file_kvorum_v1_tenant_proto_rawDescData
 }
 
-var file_kvorum_v1_tenant_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_kvorum_v1_tenant_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
 var file_kvorum_v1_tenant_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_kvorum_v1_tenant_proto_goTypes = []any{
-	(ReadTenantRequest_Content)(0),             // 0: kvorum.v1.ReadTenantRequest.Content
-	(ListTenantChangesResponse_Change_Kind)(0), // 1: kvorum.v1.ListTenantChangesResponse.Change.Kind
-	(*TenantLimits)(nil),                       // 2: kvorum.v1.TenantLimits
-	(*TenantPort)(nil),                         // 3: kvorum.v1.TenantPort
-	(*TenantBindingChange)(nil),                // 4: kvorum.v1.TenantBindingChange
-	(*TenantInfo)(nil),                         // 5: kvorum.v1.TenantInfo
-	(*CreateTenantRequest)(nil),                // 6: kvorum.v1.CreateTenantRequest
-	(*CreateTenantResponse)(nil),               // 7: kvorum.v1.CreateTenantResponse
-	(*AlterTenantRequest)(nil),                 // 8: kvorum.v1.AlterTenantRequest
-	(*AlterTenantResponse)(nil),                // 9: kvorum.v1.AlterTenantResponse
-	(*DeleteTenantRequest)(nil),                // 10: kvorum.v1.DeleteTenantRequest
-	(*DeleteTenantResponse)(nil),               // 11: kvorum.v1.DeleteTenantResponse
-	(*ImportTenantRequest)(nil),                // 12: kvorum.v1.ImportTenantRequest
-	(*ImportTenantResponse)(nil),               // 13: kvorum.v1.ImportTenantResponse
-	(*ListTenantsRequest)(nil),                 // 14: kvorum.v1.ListTenantsRequest
-	(*ListTenantsResponse)(nil),                // 15: kvorum.v1.ListTenantsResponse
-	(*ReadTenantRequest)(nil),                  // 16: kvorum.v1.ReadTenantRequest
-	(*ReadTenantResponse)(nil),                 // 17: kvorum.v1.ReadTenantResponse
-	(*ListTenantChangesRequest)(nil),           // 18: kvorum.v1.ListTenantChangesRequest
-	(*ListTenantChangesResponse)(nil),          // 19: kvorum.v1.ListTenantChangesResponse
-	(*UndoTenantRequest)(nil),                  // 20: kvorum.v1.UndoTenantRequest
-	(*UndoTenantResponse)(nil),                 // 21: kvorum.v1.UndoTenantResponse
-	(*TenantInfo_Binding)(nil),                 // 22: kvorum.v1.TenantInfo.Binding
-	(*ImportTenantRequest_Begin)(nil),          // 23: kvorum.v1.ImportTenantRequest.Begin
-	(*ImportTenantRequest_Content)(nil),        // 24: kvorum.v1.ImportTenantRequest.Content
-	(*ImportTenantRequest_Finish)(nil),         // 25: kvorum.v1.ImportTenantRequest.Finish
-	(*ImportTenantRequest_Users)(nil),          // 26: kvorum.v1.ImportTenantRequest.Users
-	(*ReadTenantResponse_Size)(nil),            // 27: kvorum.v1.ReadTenantResponse.Size
-	(*ReadTenantResponse_Difference)(nil),      // 28: kvorum.v1.ReadTenantResponse.Difference
-	(*ListTenantChangesResponse_Change)(nil),   // 29: kvorum.v1.ListTenantChangesResponse.Change
-	(*UndoTenantRequest_Key)(nil),              // 30: kvorum.v1.UndoTenantRequest.Key
-	(*TenantBinding_Password)(nil),             // 31: kvorum.v1.TenantBinding.Password
-	(TenantState)(0),                           // 32: kvorum.v1.TenantState
-	(*TenantBinding)(nil),                      // 33: kvorum.v1.TenantBinding
-	(*WriteOptions)(nil),                       // 34: kvorum.v1.WriteOptions
-	(*ResponseHeader)(nil),                     // 35: kvorum.v1.ResponseHeader
-	(*ReadOptions)(nil),                        // 36: kvorum.v1.ReadOptions
-	(*TenantKey)(nil),                          // 37: kvorum.v1.TenantKey
-	(*TenantLeaseRecord)(nil),                  // 38: kvorum.v1.TenantLeaseRecord
-	(*TenantRole)(nil),                         // 39: kvorum.v1.TenantRole
-	(*TenantOrigin)(nil),                       // 40: kvorum.v1.TenantOrigin
+	(TenantStrangerAccess)(0),                  // 0: kvorum.v1.TenantStrangerAccess
+	(ReadTenantRequest_Content)(0),             // 1: kvorum.v1.ReadTenantRequest.Content
+	(ListTenantChangesResponse_Change_Kind)(0), // 2: kvorum.v1.ListTenantChangesResponse.Change.Kind
+	(*TenantLimits)(nil),                       // 3: kvorum.v1.TenantLimits
+	(*TenantPort)(nil),                         // 4: kvorum.v1.TenantPort
+	(*TenantBindingChange)(nil),                // 5: kvorum.v1.TenantBindingChange
+	(*TenantInfo)(nil),                         // 6: kvorum.v1.TenantInfo
+	(*CreateTenantRequest)(nil),                // 7: kvorum.v1.CreateTenantRequest
+	(*CreateTenantResponse)(nil),               // 8: kvorum.v1.CreateTenantResponse
+	(*AlterTenantRequest)(nil),                 // 9: kvorum.v1.AlterTenantRequest
+	(*AlterTenantResponse)(nil),                // 10: kvorum.v1.AlterTenantResponse
+	(*DeleteTenantRequest)(nil),                // 11: kvorum.v1.DeleteTenantRequest
+	(*DeleteTenantResponse)(nil),               // 12: kvorum.v1.DeleteTenantResponse
+	(*ImportTenantRequest)(nil),                // 13: kvorum.v1.ImportTenantRequest
+	(*ImportTenantResponse)(nil),               // 14: kvorum.v1.ImportTenantResponse
+	(*ListTenantsRequest)(nil),                 // 15: kvorum.v1.ListTenantsRequest
+	(*ListTenantsResponse)(nil),                // 16: kvorum.v1.ListTenantsResponse
+	(*ReadTenantRequest)(nil),                  // 17: kvorum.v1.ReadTenantRequest
+	(*ReadTenantResponse)(nil),                 // 18: kvorum.v1.ReadTenantResponse
+	(*ListTenantChangesRequest)(nil),           // 19: kvorum.v1.ListTenantChangesRequest
+	(*ListTenantChangesResponse)(nil),          // 20: kvorum.v1.ListTenantChangesResponse
+	(*UndoTenantRequest)(nil),                  // 21: kvorum.v1.UndoTenantRequest
+	(*UndoTenantResponse)(nil),                 // 22: kvorum.v1.UndoTenantResponse
+	(*TenantInfo_Binding)(nil),                 // 23: kvorum.v1.TenantInfo.Binding
+	(*ImportTenantRequest_Begin)(nil),          // 24: kvorum.v1.ImportTenantRequest.Begin
+	(*ImportTenantRequest_Content)(nil),        // 25: kvorum.v1.ImportTenantRequest.Content
+	(*ImportTenantRequest_Finish)(nil),         // 26: kvorum.v1.ImportTenantRequest.Finish
+	(*ImportTenantRequest_Users)(nil),          // 27: kvorum.v1.ImportTenantRequest.Users
+	(*ReadTenantResponse_Size)(nil),            // 28: kvorum.v1.ReadTenantResponse.Size
+	(*ReadTenantResponse_Difference)(nil),      // 29: kvorum.v1.ReadTenantResponse.Difference
+	(*ListTenantChangesResponse_Change)(nil),   // 30: kvorum.v1.ListTenantChangesResponse.Change
+	(*UndoTenantRequest_Key)(nil),              // 31: kvorum.v1.UndoTenantRequest.Key
+	(*TenantBinding_Password)(nil),             // 32: kvorum.v1.TenantBinding.Password
+	(TenantState)(0),                           // 33: kvorum.v1.TenantState
+	(*TenantBinding)(nil),                      // 34: kvorum.v1.TenantBinding
+	(*WriteOptions)(nil),                       // 35: kvorum.v1.WriteOptions
+	(*ResponseHeader)(nil),                     // 36: kvorum.v1.ResponseHeader
+	(*TenantRecord)(nil),                       // 37: kvorum.v1.TenantRecord
+	(*ReadOptions)(nil),                        // 38: kvorum.v1.ReadOptions
+	(*TenantKey)(nil),                          // 39: kvorum.v1.TenantKey
+	(*TenantLeaseRecord)(nil),                  // 40: kvorum.v1.TenantLeaseRecord
+	(*TenantRole)(nil),                         // 41: kvorum.v1.TenantRole
+	(*TenantOrigin)(nil),                       // 42: kvorum.v1.TenantOrigin
 }
 var file_kvorum_v1_tenant_proto_depIdxs = []int32{
-	31, // 0: kvorum.v1.TenantBindingChange.password:type_name -> kvorum.v1.TenantBinding.Password
-	32, // 1: kvorum.v1.TenantInfo.state:type_name -> kvorum.v1.TenantState
-	2,  // 2: kvorum.v1.TenantInfo.limits:type_name -> kvorum.v1.TenantLimits
-	22, // 3: kvorum.v1.TenantInfo.bindings:type_name -> kvorum.v1.TenantInfo.Binding
-	3,  // 4: kvorum.v1.TenantInfo.port:type_name -> kvorum.v1.TenantPort
-	2,  // 5: kvorum.v1.CreateTenantRequest.limits:type_name -> kvorum.v1.TenantLimits
-	33, // 6: kvorum.v1.CreateTenantRequest.bindings:type_name -> kvorum.v1.TenantBinding
-	34, // 7: kvorum.v1.CreateTenantRequest.options:type_name -> kvorum.v1.WriteOptions
-	3,  // 8: kvorum.v1.CreateTenantRequest.port:type_name -> kvorum.v1.TenantPort
-	4,  // 9: kvorum.v1.CreateTenantRequest.changes:type_name -> kvorum.v1.TenantBindingChange
-	35, // 10: kvorum.v1.CreateTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
-	5,  // 11: kvorum.v1.CreateTenantResponse.tenant:type_name -> kvorum.v1.TenantInfo
-	2,  // 12: kvorum.v1.AlterTenantRequest.limits:type_name -> kvorum.v1.TenantLimits
-	33, // 13: kvorum.v1.AlterTenantRequest.bind:type_name -> kvorum.v1.TenantBinding
-	34, // 14: kvorum.v1.AlterTenantRequest.options:type_name -> kvorum.v1.WriteOptions
-	3,  // 15: kvorum.v1.AlterTenantRequest.port:type_name -> kvorum.v1.TenantPort
-	4,  // 16: kvorum.v1.AlterTenantRequest.changes:type_name -> kvorum.v1.TenantBindingChange
-	35, // 17: kvorum.v1.AlterTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
-	5,  // 18: kvorum.v1.AlterTenantResponse.tenant:type_name -> kvorum.v1.TenantInfo
-	34, // 19: kvorum.v1.DeleteTenantRequest.options:type_name -> kvorum.v1.WriteOptions
-	35, // 20: kvorum.v1.DeleteTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
-	23, // 21: kvorum.v1.ImportTenantRequest.begin:type_name -> kvorum.v1.ImportTenantRequest.Begin
-	24, // 22: kvorum.v1.ImportTenantRequest.content:type_name -> kvorum.v1.ImportTenantRequest.Content
-	25, // 23: kvorum.v1.ImportTenantRequest.finish:type_name -> kvorum.v1.ImportTenantRequest.Finish
-	34, // 24: kvorum.v1.ImportTenantRequest.options:type_name -> kvorum.v1.WriteOptions
-	26, // 25: kvorum.v1.ImportTenantRequest.users:type_name -> kvorum.v1.ImportTenantRequest.Users
-	35, // 26: kvorum.v1.ImportTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
-	36, // 27: kvorum.v1.ListTenantsRequest.options:type_name -> kvorum.v1.ReadOptions
-	35, // 28: kvorum.v1.ListTenantsResponse.header:type_name -> kvorum.v1.ResponseHeader
-	5,  // 29: kvorum.v1.ListTenantsResponse.tenants:type_name -> kvorum.v1.TenantInfo
-	36, // 30: kvorum.v1.ReadTenantRequest.options:type_name -> kvorum.v1.ReadOptions
-	0,  // 31: kvorum.v1.ReadTenantRequest.content:type_name -> kvorum.v1.ReadTenantRequest.Content
-	35, // 32: kvorum.v1.ReadTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
-	37, // 33: kvorum.v1.ReadTenantResponse.keys:type_name -> kvorum.v1.TenantKey
-	27, // 34: kvorum.v1.ReadTenantResponse.sizes:type_name -> kvorum.v1.ReadTenantResponse.Size
-	38, // 35: kvorum.v1.ReadTenantResponse.leases:type_name -> kvorum.v1.TenantLeaseRecord
-	28, // 36: kvorum.v1.ReadTenantResponse.differences:type_name -> kvorum.v1.ReadTenantResponse.Difference
-	36, // 37: kvorum.v1.ListTenantChangesRequest.options:type_name -> kvorum.v1.ReadOptions
-	35, // 38: kvorum.v1.ListTenantChangesResponse.header:type_name -> kvorum.v1.ResponseHeader
-	29, // 39: kvorum.v1.ListTenantChangesResponse.changes:type_name -> kvorum.v1.ListTenantChangesResponse.Change
-	34, // 40: kvorum.v1.UndoTenantRequest.options:type_name -> kvorum.v1.WriteOptions
-	30, // 41: kvorum.v1.UndoTenantRequest.keys:type_name -> kvorum.v1.UndoTenantRequest.Key
-	35, // 42: kvorum.v1.UndoTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
-	38, // 43: kvorum.v1.ImportTenantRequest.Content.leases:type_name -> kvorum.v1.TenantLeaseRecord
-	37, // 44: kvorum.v1.ImportTenantRequest.Content.keys:type_name -> kvorum.v1.TenantKey
-	33, // 45: kvorum.v1.ImportTenantRequest.Users.users:type_name -> kvorum.v1.TenantBinding
-	39, // 46: kvorum.v1.ImportTenantRequest.Users.roles:type_name -> kvorum.v1.TenantRole
-	1,  // 47: kvorum.v1.ListTenantChangesResponse.Change.kind:type_name -> kvorum.v1.ListTenantChangesResponse.Change.Kind
-	40, // 48: kvorum.v1.ListTenantChangesResponse.Change.origin:type_name -> kvorum.v1.TenantOrigin
-	6,  // 49: kvorum.v1.TenantService.CreateTenant:input_type -> kvorum.v1.CreateTenantRequest
-	8,  // 50: kvorum.v1.TenantService.AlterTenant:input_type -> kvorum.v1.AlterTenantRequest
-	10, // 51: kvorum.v1.TenantService.DeleteTenant:input_type -> kvorum.v1.DeleteTenantRequest
-	12, // 52: kvorum.v1.TenantService.ImportTenant:input_type -> kvorum.v1.ImportTenantRequest
-	14, // 53: kvorum.v1.TenantService.ListTenants:input_type -> kvorum.v1.ListTenantsRequest
-	16, // 54: kvorum.v1.TenantService.ReadTenant:input_type -> kvorum.v1.ReadTenantRequest
-	18, // 55: kvorum.v1.TenantService.ListTenantChanges:input_type -> kvorum.v1.ListTenantChangesRequest
-	20, // 56: kvorum.v1.TenantService.UndoTenant:input_type -> kvorum.v1.UndoTenantRequest
-	7,  // 57: kvorum.v1.TenantService.CreateTenant:output_type -> kvorum.v1.CreateTenantResponse
-	9,  // 58: kvorum.v1.TenantService.AlterTenant:output_type -> kvorum.v1.AlterTenantResponse
-	11, // 59: kvorum.v1.TenantService.DeleteTenant:output_type -> kvorum.v1.DeleteTenantResponse
-	13, // 60: kvorum.v1.TenantService.ImportTenant:output_type -> kvorum.v1.ImportTenantResponse
-	15, // 61: kvorum.v1.TenantService.ListTenants:output_type -> kvorum.v1.ListTenantsResponse
-	17, // 62: kvorum.v1.TenantService.ReadTenant:output_type -> kvorum.v1.ReadTenantResponse
-	19, // 63: kvorum.v1.TenantService.ListTenantChanges:output_type -> kvorum.v1.ListTenantChangesResponse
-	21, // 64: kvorum.v1.TenantService.UndoTenant:output_type -> kvorum.v1.UndoTenantResponse
-	57, // [57:65] is the sub-list for method output_type
-	49, // [49:57] is the sub-list for method input_type
-	49, // [49:49] is the sub-list for extension type_name
-	49, // [49:49] is the sub-list for extension extendee
-	0,  // [0:49] is the sub-list for field type_name
+	32, // 0: kvorum.v1.TenantBindingChange.password:type_name -> kvorum.v1.TenantBinding.Password
+	33, // 1: kvorum.v1.TenantInfo.state:type_name -> kvorum.v1.TenantState
+	3,  // 2: kvorum.v1.TenantInfo.limits:type_name -> kvorum.v1.TenantLimits
+	23, // 3: kvorum.v1.TenantInfo.bindings:type_name -> kvorum.v1.TenantInfo.Binding
+	4,  // 4: kvorum.v1.TenantInfo.port:type_name -> kvorum.v1.TenantPort
+	0,  // 5: kvorum.v1.TenantInfo.stranger_access:type_name -> kvorum.v1.TenantStrangerAccess
+	3,  // 6: kvorum.v1.CreateTenantRequest.limits:type_name -> kvorum.v1.TenantLimits
+	34, // 7: kvorum.v1.CreateTenantRequest.bindings:type_name -> kvorum.v1.TenantBinding
+	35, // 8: kvorum.v1.CreateTenantRequest.options:type_name -> kvorum.v1.WriteOptions
+	4,  // 9: kvorum.v1.CreateTenantRequest.port:type_name -> kvorum.v1.TenantPort
+	5,  // 10: kvorum.v1.CreateTenantRequest.changes:type_name -> kvorum.v1.TenantBindingChange
+	36, // 11: kvorum.v1.CreateTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	6,  // 12: kvorum.v1.CreateTenantResponse.tenant:type_name -> kvorum.v1.TenantInfo
+	3,  // 13: kvorum.v1.AlterTenantRequest.limits:type_name -> kvorum.v1.TenantLimits
+	34, // 14: kvorum.v1.AlterTenantRequest.bind:type_name -> kvorum.v1.TenantBinding
+	35, // 15: kvorum.v1.AlterTenantRequest.options:type_name -> kvorum.v1.WriteOptions
+	4,  // 16: kvorum.v1.AlterTenantRequest.port:type_name -> kvorum.v1.TenantPort
+	5,  // 17: kvorum.v1.AlterTenantRequest.changes:type_name -> kvorum.v1.TenantBindingChange
+	36, // 18: kvorum.v1.AlterTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	6,  // 19: kvorum.v1.AlterTenantResponse.tenant:type_name -> kvorum.v1.TenantInfo
+	35, // 20: kvorum.v1.DeleteTenantRequest.options:type_name -> kvorum.v1.WriteOptions
+	36, // 21: kvorum.v1.DeleteTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	24, // 22: kvorum.v1.ImportTenantRequest.begin:type_name -> kvorum.v1.ImportTenantRequest.Begin
+	25, // 23: kvorum.v1.ImportTenantRequest.content:type_name -> kvorum.v1.ImportTenantRequest.Content
+	26, // 24: kvorum.v1.ImportTenantRequest.finish:type_name -> kvorum.v1.ImportTenantRequest.Finish
+	35, // 25: kvorum.v1.ImportTenantRequest.options:type_name -> kvorum.v1.WriteOptions
+	27, // 26: kvorum.v1.ImportTenantRequest.users:type_name -> kvorum.v1.ImportTenantRequest.Users
+	37, // 27: kvorum.v1.ImportTenantRequest.saved_settings:type_name -> kvorum.v1.TenantRecord
+	0,  // 28: kvorum.v1.ImportTenantRequest.file_stranger_access:type_name -> kvorum.v1.TenantStrangerAccess
+	36, // 29: kvorum.v1.ImportTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	38, // 30: kvorum.v1.ListTenantsRequest.options:type_name -> kvorum.v1.ReadOptions
+	36, // 31: kvorum.v1.ListTenantsResponse.header:type_name -> kvorum.v1.ResponseHeader
+	6,  // 32: kvorum.v1.ListTenantsResponse.tenants:type_name -> kvorum.v1.TenantInfo
+	38, // 33: kvorum.v1.ReadTenantRequest.options:type_name -> kvorum.v1.ReadOptions
+	1,  // 34: kvorum.v1.ReadTenantRequest.content:type_name -> kvorum.v1.ReadTenantRequest.Content
+	36, // 35: kvorum.v1.ReadTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	39, // 36: kvorum.v1.ReadTenantResponse.keys:type_name -> kvorum.v1.TenantKey
+	28, // 37: kvorum.v1.ReadTenantResponse.sizes:type_name -> kvorum.v1.ReadTenantResponse.Size
+	40, // 38: kvorum.v1.ReadTenantResponse.leases:type_name -> kvorum.v1.TenantLeaseRecord
+	29, // 39: kvorum.v1.ReadTenantResponse.differences:type_name -> kvorum.v1.ReadTenantResponse.Difference
+	27, // 40: kvorum.v1.ReadTenantResponse.users:type_name -> kvorum.v1.ImportTenantRequest.Users
+	0,  // 41: kvorum.v1.ReadTenantResponse.stranger_access:type_name -> kvorum.v1.TenantStrangerAccess
+	38, // 42: kvorum.v1.ListTenantChangesRequest.options:type_name -> kvorum.v1.ReadOptions
+	36, // 43: kvorum.v1.ListTenantChangesResponse.header:type_name -> kvorum.v1.ResponseHeader
+	30, // 44: kvorum.v1.ListTenantChangesResponse.changes:type_name -> kvorum.v1.ListTenantChangesResponse.Change
+	35, // 45: kvorum.v1.UndoTenantRequest.options:type_name -> kvorum.v1.WriteOptions
+	31, // 46: kvorum.v1.UndoTenantRequest.keys:type_name -> kvorum.v1.UndoTenantRequest.Key
+	36, // 47: kvorum.v1.UndoTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	40, // 48: kvorum.v1.ImportTenantRequest.Content.leases:type_name -> kvorum.v1.TenantLeaseRecord
+	39, // 49: kvorum.v1.ImportTenantRequest.Content.keys:type_name -> kvorum.v1.TenantKey
+	34, // 50: kvorum.v1.ImportTenantRequest.Users.users:type_name -> kvorum.v1.TenantBinding
+	41, // 51: kvorum.v1.ImportTenantRequest.Users.roles:type_name -> kvorum.v1.TenantRole
+	2,  // 52: kvorum.v1.ListTenantChangesResponse.Change.kind:type_name -> kvorum.v1.ListTenantChangesResponse.Change.Kind
+	42, // 53: kvorum.v1.ListTenantChangesResponse.Change.origin:type_name -> kvorum.v1.TenantOrigin
+	7,  // 54: kvorum.v1.TenantService.CreateTenant:input_type -> kvorum.v1.CreateTenantRequest
+	9,  // 55: kvorum.v1.TenantService.AlterTenant:input_type -> kvorum.v1.AlterTenantRequest
+	11, // 56: kvorum.v1.TenantService.DeleteTenant:input_type -> kvorum.v1.DeleteTenantRequest
+	13, // 57: kvorum.v1.TenantService.ImportTenant:input_type -> kvorum.v1.ImportTenantRequest
+	15, // 58: kvorum.v1.TenantService.ListTenants:input_type -> kvorum.v1.ListTenantsRequest
+	17, // 59: kvorum.v1.TenantService.ReadTenant:input_type -> kvorum.v1.ReadTenantRequest
+	19, // 60: kvorum.v1.TenantService.ListTenantChanges:input_type -> kvorum.v1.ListTenantChangesRequest
+	21, // 61: kvorum.v1.TenantService.UndoTenant:input_type -> kvorum.v1.UndoTenantRequest
+	8,  // 62: kvorum.v1.TenantService.CreateTenant:output_type -> kvorum.v1.CreateTenantResponse
+	10, // 63: kvorum.v1.TenantService.AlterTenant:output_type -> kvorum.v1.AlterTenantResponse
+	12, // 64: kvorum.v1.TenantService.DeleteTenant:output_type -> kvorum.v1.DeleteTenantResponse
+	14, // 65: kvorum.v1.TenantService.ImportTenant:output_type -> kvorum.v1.ImportTenantResponse
+	16, // 66: kvorum.v1.TenantService.ListTenants:output_type -> kvorum.v1.ListTenantsResponse
+	18, // 67: kvorum.v1.TenantService.ReadTenant:output_type -> kvorum.v1.ReadTenantResponse
+	20, // 68: kvorum.v1.TenantService.ListTenantChanges:output_type -> kvorum.v1.ListTenantChangesResponse
+	22, // 69: kvorum.v1.TenantService.UndoTenant:output_type -> kvorum.v1.UndoTenantResponse
+	62, // [62:70] is the sub-list for method output_type
+	54, // [54:62] is the sub-list for method input_type
+	54, // [54:54] is the sub-list for extension type_name
+	54, // [54:54] is the sub-list for extension extendee
+	0,  // [0:54] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_tenant_proto_init() }
@@ -2691,7 +2898,7 @@ func file_kvorum_v1_tenant_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_tenant_proto_rawDesc), len(file_kvorum_v1_tenant_proto_rawDesc)),
-			NumEnums:      2,
+			NumEnums:      3,
 			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   1,

@@ -477,6 +477,60 @@ func (x *TenantReads) GetRanges() []*TenantReads_Range {
 	return nil
 }
 
+// The settings under which a member has admitted a call. The leader compares them with the present
+// ones, because the member can lag. Members of 0.7 and earlier do not send them.
+type TenantRoute struct {
+	state               protoimpl.MessageState `protogen:"open.v1"`
+	Port                int32                  `protobuf:"varint,1,opt,name=port,proto3" json:"port,omitempty"` // the tenant's own port, or 0 for the main one
+	RequiresCertificate bool                   `protobuf:"varint,2,opt,name=requires_certificate,json=requiresCertificate,proto3" json:"requires_certificate,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
+}
+
+func (x *TenantRoute) Reset() {
+	*x = TenantRoute{}
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TenantRoute) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TenantRoute) ProtoMessage() {}
+
+func (x *TenantRoute) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TenantRoute.ProtoReflect.Descriptor instead.
+func (*TenantRoute) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_tenant_write_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *TenantRoute) GetPort() int32 {
+	if x != nil {
+		return x.Port
+	}
+	return 0
+}
+
+func (x *TenantRoute) GetRequiresCertificate() bool {
+	if x != nil {
+		return x.RequiresCertificate
+	}
+	return false
+}
+
 type TenantWrite struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	TenantId  uint64                 `protobuf:"fixed64,1,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
@@ -493,13 +547,15 @@ type TenantWrite struct {
 	PasswordVersion uint64                `protobuf:"fixed64,9,opt,name=password_version,json=passwordVersion,proto3" json:"password_version,omitempty"` // of the password behind the call's token; 0 without a token
 	Reads           *TenantReads          `protobuf:"bytes,10,opt,name=reads,proto3" json:"reads,omitempty"`                                             // if absent, a transaction needs the permission to read all keys
 	Address         string                `protobuf:"bytes,11,opt,name=address,proto3" json:"address,omitempty"`                                         // of the client, without the port
+	Route           *TenantRoute          `protobuf:"bytes,12,opt,name=route,proto3" json:"route,omitempty"`
+	Certificate     string                `protobuf:"bytes,13,opt,name=certificate,proto3" json:"certificate,omitempty"` // the principal of an anonymous caller's certificate, for the history
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *TenantWrite) Reset() {
 	*x = TenantWrite{}
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[3]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -511,7 +567,7 @@ func (x *TenantWrite) String() string {
 func (*TenantWrite) ProtoMessage() {}
 
 func (x *TenantWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[3]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -524,7 +580,7 @@ func (x *TenantWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantWrite.ProtoReflect.Descriptor instead.
 func (*TenantWrite) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_write_proto_rawDescGZIP(), []int{3}
+	return file_kvorum_v1_tenant_write_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *TenantWrite) GetTenantId() uint64 {
@@ -623,6 +679,20 @@ func (x *TenantWrite) GetAddress() string {
 	return ""
 }
 
+func (x *TenantWrite) GetRoute() *TenantRoute {
+	if x != nil {
+		return x.Route
+	}
+	return nil
+}
+
+func (x *TenantWrite) GetCertificate() string {
+	if x != nil {
+		return x.Certificate
+	}
+	return ""
+}
+
 type isTenantWrite_Command interface {
 	isTenantWrite_Command()
 }
@@ -673,7 +743,7 @@ type TenantWriteResult struct {
 
 func (x *TenantWriteResult) Reset() {
 	*x = TenantWriteResult{}
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[4]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -685,7 +755,7 @@ func (x *TenantWriteResult) String() string {
 func (*TenantWriteResult) ProtoMessage() {}
 
 func (x *TenantWriteResult) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[4]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -698,7 +768,7 @@ func (x *TenantWriteResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantWriteResult.ProtoReflect.Descriptor instead.
 func (*TenantWriteResult) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_write_proto_rawDescGZIP(), []int{4}
+	return file_kvorum_v1_tenant_write_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *TenantWriteResult) GetError() TenantError {
@@ -723,13 +793,14 @@ type LeaseQuery struct {
 	LeaseId         int64                  `protobuf:"varint,3,opt,name=lease_id,json=leaseId,proto3" json:"lease_id,omitempty"`
 	Renews          bool                   `protobuf:"varint,4,opt,name=renews,proto3" json:"renews,omitempty"`
 	PasswordVersion uint64                 `protobuf:"fixed64,5,opt,name=password_version,json=passwordVersion,proto3" json:"password_version,omitempty"` // as in TenantWrite
+	Route           *TenantRoute           `protobuf:"bytes,6,opt,name=route,proto3" json:"route,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *LeaseQuery) Reset() {
 	*x = LeaseQuery{}
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[5]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -741,7 +812,7 @@ func (x *LeaseQuery) String() string {
 func (*LeaseQuery) ProtoMessage() {}
 
 func (x *LeaseQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[5]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -754,7 +825,7 @@ func (x *LeaseQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseQuery.ProtoReflect.Descriptor instead.
 func (*LeaseQuery) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_write_proto_rawDescGZIP(), []int{5}
+	return file_kvorum_v1_tenant_write_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *LeaseQuery) GetTenantId() uint64 {
@@ -792,6 +863,13 @@ func (x *LeaseQuery) GetPasswordVersion() uint64 {
 	return 0
 }
 
+func (x *LeaseQuery) GetRoute() *TenantRoute {
+	if x != nil {
+		return x.Route
+	}
+	return nil
+}
+
 type LeaseAnswer struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	Error            TenantError            `protobuf:"varint,1,opt,name=error,proto3,enum=kvorum.v1.TenantError" json:"error,omitempty"`
@@ -803,7 +881,7 @@ type LeaseAnswer struct {
 
 func (x *LeaseAnswer) Reset() {
 	*x = LeaseAnswer{}
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[6]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -815,7 +893,7 @@ func (x *LeaseAnswer) String() string {
 func (*LeaseAnswer) ProtoMessage() {}
 
 func (x *LeaseAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[6]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -828,7 +906,7 @@ func (x *LeaseAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseAnswer.ProtoReflect.Descriptor instead.
 func (*LeaseAnswer) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_write_proto_rawDescGZIP(), []int{6}
+	return file_kvorum_v1_tenant_write_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *LeaseAnswer) GetError() TenantError {
@@ -870,7 +948,7 @@ type TenantTransaction_Comparison struct {
 
 func (x *TenantTransaction_Comparison) Reset() {
 	*x = TenantTransaction_Comparison{}
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[7]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -882,7 +960,7 @@ func (x *TenantTransaction_Comparison) String() string {
 func (*TenantTransaction_Comparison) ProtoMessage() {}
 
 func (x *TenantTransaction_Comparison) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[7]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -967,7 +1045,7 @@ type TenantTransaction_Put struct {
 
 func (x *TenantTransaction_Put) Reset() {
 	*x = TenantTransaction_Put{}
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[8]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -979,7 +1057,7 @@ func (x *TenantTransaction_Put) String() string {
 func (*TenantTransaction_Put) ProtoMessage() {}
 
 func (x *TenantTransaction_Put) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[8]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1040,7 +1118,7 @@ type TenantTransaction_Deletion struct {
 
 func (x *TenantTransaction_Deletion) Reset() {
 	*x = TenantTransaction_Deletion{}
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[9]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1052,7 +1130,7 @@ func (x *TenantTransaction_Deletion) String() string {
 func (*TenantTransaction_Deletion) ProtoMessage() {}
 
 func (x *TenantTransaction_Deletion) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[9]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1097,7 +1175,7 @@ type TenantTransaction_Operation struct {
 
 func (x *TenantTransaction_Operation) Reset() {
 	*x = TenantTransaction_Operation{}
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[10]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1109,7 +1187,7 @@ func (x *TenantTransaction_Operation) String() string {
 func (*TenantTransaction_Operation) ProtoMessage() {}
 
 func (x *TenantTransaction_Operation) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[10]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1206,7 +1284,7 @@ type TenantReads_Range struct {
 
 func (x *TenantReads_Range) Reset() {
 	*x = TenantReads_Range{}
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[11]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1218,7 +1296,7 @@ func (x *TenantReads_Range) String() string {
 func (*TenantReads_Range) ProtoMessage() {}
 
 func (x *TenantReads_Range) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[11]
+	mi := &file_kvorum_v1_tenant_write_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1319,7 +1397,10 @@ const file_kvorum_v1_tenant_write_proto_rawDesc = "" +
 	"\x06ranges\x18\x01 \x03(\v2\x1c.kvorum.v1.TenantReads.RangeR\x06ranges\x1a6\n" +
 	"\x05Range\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1b\n" +
-	"\trange_end\x18\x02 \x01(\fR\brangeEnd\"\xfa\x03\n" +
+	"\trange_end\x18\x02 \x01(\fR\brangeEnd\"T\n" +
+	"\vTenantRoute\x12\x12\n" +
+	"\x04port\x18\x01 \x01(\x05R\x04port\x121\n" +
+	"\x14requires_certificate\x18\x02 \x01(\bR\x13requiresCertificate\"\xca\x04\n" +
 	"\vTenantWrite\x12\x1b\n" +
 	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12@\n" +
@@ -1332,18 +1413,21 @@ const file_kvorum_v1_tenant_write_proto_rawDesc = "" +
 	"\x10password_version\x18\t \x01(\x06R\x0fpasswordVersion\x12,\n" +
 	"\x05reads\x18\n" +
 	" \x01(\v2\x16.kvorum.v1.TenantReadsR\x05reads\x12\x18\n" +
-	"\aaddress\x18\v \x01(\tR\aaddressB\t\n" +
+	"\aaddress\x18\v \x01(\tR\aaddress\x12,\n" +
+	"\x05route\x18\f \x01(\v2\x16.kvorum.v1.TenantRouteR\x05route\x12 \n" +
+	"\vcertificate\x18\r \x01(\tR\vcertificateB\t\n" +
 	"\acommand\"u\n" +
 	"\x11TenantWriteResult\x12,\n" +
 	"\x05error\x18\x01 \x01(\x0e2\x16.kvorum.v1.TenantErrorR\x05error\x122\n" +
-	"\aoutcome\x18\x02 \x01(\v2\x18.kvorum.v1.TenantOutcomeR\aoutcome\"\xa5\x01\n" +
+	"\aoutcome\x18\x02 \x01(\v2\x18.kvorum.v1.TenantOutcomeR\aoutcome\"\xd3\x01\n" +
 	"\n" +
 	"LeaseQuery\x12\x1b\n" +
 	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12\x19\n" +
 	"\blease_id\x18\x03 \x01(\x03R\aleaseId\x12\x16\n" +
 	"\x06renews\x18\x04 \x01(\bR\x06renews\x12)\n" +
-	"\x10password_version\x18\x05 \x01(\x06R\x0fpasswordVersion\"\x89\x01\n" +
+	"\x10password_version\x18\x05 \x01(\x06R\x0fpasswordVersion\x12,\n" +
+	"\x05route\x18\x06 \x01(\v2\x16.kvorum.v1.TenantRouteR\x05route\"\x89\x01\n" +
 	"\vLeaseAnswer\x12,\n" +
 	"\x05error\x18\x01 \x01(\x0e2\x16.kvorum.v1.TenantErrorR\x05error\x12+\n" +
 	"\x11remaining_seconds\x18\x02 \x01(\x03R\x10remainingSeconds\x12\x1f\n" +
@@ -1397,7 +1481,7 @@ func file_kvorum_v1_tenant_write_proto_rawDescGZIP() []byte {
 }
 
 var file_kvorum_v1_tenant_write_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_kvorum_v1_tenant_write_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_kvorum_v1_tenant_write_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
 var file_kvorum_v1_tenant_write_proto_goTypes = []any{
 	(TenantError)(0),                        // 0: kvorum.v1.TenantError
 	(TenantTransaction_Comparison_Field)(0), // 1: kvorum.v1.TenantTransaction.Comparison.Field
@@ -1405,46 +1489,49 @@ var file_kvorum_v1_tenant_write_proto_goTypes = []any{
 	(*TenantTransaction)(nil),               // 3: kvorum.v1.TenantTransaction
 	(*TenantAuthChange)(nil),                // 4: kvorum.v1.TenantAuthChange
 	(*TenantReads)(nil),                     // 5: kvorum.v1.TenantReads
-	(*TenantWrite)(nil),                     // 6: kvorum.v1.TenantWrite
-	(*TenantWriteResult)(nil),               // 7: kvorum.v1.TenantWriteResult
-	(*LeaseQuery)(nil),                      // 8: kvorum.v1.LeaseQuery
-	(*LeaseAnswer)(nil),                     // 9: kvorum.v1.LeaseAnswer
-	(*TenantTransaction_Comparison)(nil),    // 10: kvorum.v1.TenantTransaction.Comparison
-	(*TenantTransaction_Put)(nil),           // 11: kvorum.v1.TenantTransaction.Put
-	(*TenantTransaction_Deletion)(nil),      // 12: kvorum.v1.TenantTransaction.Deletion
-	(*TenantTransaction_Operation)(nil),     // 13: kvorum.v1.TenantTransaction.Operation
-	(*TenantReads_Range)(nil),               // 14: kvorum.v1.TenantReads.Range
-	(*TenantBinding_Password)(nil),          // 15: kvorum.v1.TenantBinding.Password
-	(*TenantRole_Permission)(nil),           // 16: kvorum.v1.TenantRole.Permission
-	(*TenantLeaseRecord)(nil),               // 17: kvorum.v1.TenantLeaseRecord
-	(*EtcdMemberRecord)(nil),                // 18: kvorum.v1.EtcdMemberRecord
-	(*TenantOutcome)(nil),                   // 19: kvorum.v1.TenantOutcome
+	(*TenantRoute)(nil),                     // 6: kvorum.v1.TenantRoute
+	(*TenantWrite)(nil),                     // 7: kvorum.v1.TenantWrite
+	(*TenantWriteResult)(nil),               // 8: kvorum.v1.TenantWriteResult
+	(*LeaseQuery)(nil),                      // 9: kvorum.v1.LeaseQuery
+	(*LeaseAnswer)(nil),                     // 10: kvorum.v1.LeaseAnswer
+	(*TenantTransaction_Comparison)(nil),    // 11: kvorum.v1.TenantTransaction.Comparison
+	(*TenantTransaction_Put)(nil),           // 12: kvorum.v1.TenantTransaction.Put
+	(*TenantTransaction_Deletion)(nil),      // 13: kvorum.v1.TenantTransaction.Deletion
+	(*TenantTransaction_Operation)(nil),     // 14: kvorum.v1.TenantTransaction.Operation
+	(*TenantReads_Range)(nil),               // 15: kvorum.v1.TenantReads.Range
+	(*TenantBinding_Password)(nil),          // 16: kvorum.v1.TenantBinding.Password
+	(*TenantRole_Permission)(nil),           // 17: kvorum.v1.TenantRole.Permission
+	(*TenantLeaseRecord)(nil),               // 18: kvorum.v1.TenantLeaseRecord
+	(*EtcdMemberRecord)(nil),                // 19: kvorum.v1.EtcdMemberRecord
+	(*TenantOutcome)(nil),                   // 20: kvorum.v1.TenantOutcome
 }
 var file_kvorum_v1_tenant_write_proto_depIdxs = []int32{
-	10, // 0: kvorum.v1.TenantTransaction.comparisons:type_name -> kvorum.v1.TenantTransaction.Comparison
-	13, // 1: kvorum.v1.TenantTransaction.success:type_name -> kvorum.v1.TenantTransaction.Operation
-	13, // 2: kvorum.v1.TenantTransaction.failure:type_name -> kvorum.v1.TenantTransaction.Operation
+	11, // 0: kvorum.v1.TenantTransaction.comparisons:type_name -> kvorum.v1.TenantTransaction.Comparison
+	14, // 1: kvorum.v1.TenantTransaction.success:type_name -> kvorum.v1.TenantTransaction.Operation
+	14, // 2: kvorum.v1.TenantTransaction.failure:type_name -> kvorum.v1.TenantTransaction.Operation
 	2,  // 3: kvorum.v1.TenantAuthChange.kind:type_name -> kvorum.v1.TenantAuthChange.Kind
-	15, // 4: kvorum.v1.TenantAuthChange.password:type_name -> kvorum.v1.TenantBinding.Password
-	16, // 5: kvorum.v1.TenantAuthChange.permission:type_name -> kvorum.v1.TenantRole.Permission
-	14, // 6: kvorum.v1.TenantReads.ranges:type_name -> kvorum.v1.TenantReads.Range
+	16, // 4: kvorum.v1.TenantAuthChange.password:type_name -> kvorum.v1.TenantBinding.Password
+	17, // 5: kvorum.v1.TenantAuthChange.permission:type_name -> kvorum.v1.TenantRole.Permission
+	15, // 6: kvorum.v1.TenantReads.ranges:type_name -> kvorum.v1.TenantReads.Range
 	3,  // 7: kvorum.v1.TenantWrite.transaction:type_name -> kvorum.v1.TenantTransaction
-	17, // 8: kvorum.v1.TenantWrite.grant:type_name -> kvorum.v1.TenantLeaseRecord
-	18, // 9: kvorum.v1.TenantWrite.member:type_name -> kvorum.v1.EtcdMemberRecord
+	18, // 8: kvorum.v1.TenantWrite.grant:type_name -> kvorum.v1.TenantLeaseRecord
+	19, // 9: kvorum.v1.TenantWrite.member:type_name -> kvorum.v1.EtcdMemberRecord
 	4,  // 10: kvorum.v1.TenantWrite.auth:type_name -> kvorum.v1.TenantAuthChange
 	5,  // 11: kvorum.v1.TenantWrite.reads:type_name -> kvorum.v1.TenantReads
-	0,  // 12: kvorum.v1.TenantWriteResult.error:type_name -> kvorum.v1.TenantError
-	19, // 13: kvorum.v1.TenantWriteResult.outcome:type_name -> kvorum.v1.TenantOutcome
-	0,  // 14: kvorum.v1.LeaseAnswer.error:type_name -> kvorum.v1.TenantError
-	1,  // 15: kvorum.v1.TenantTransaction.Comparison.field:type_name -> kvorum.v1.TenantTransaction.Comparison.Field
-	11, // 16: kvorum.v1.TenantTransaction.Operation.put:type_name -> kvorum.v1.TenantTransaction.Put
-	12, // 17: kvorum.v1.TenantTransaction.Operation.deletion:type_name -> kvorum.v1.TenantTransaction.Deletion
-	3,  // 18: kvorum.v1.TenantTransaction.Operation.transaction:type_name -> kvorum.v1.TenantTransaction
-	19, // [19:19] is the sub-list for method output_type
-	19, // [19:19] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	6,  // 12: kvorum.v1.TenantWrite.route:type_name -> kvorum.v1.TenantRoute
+	0,  // 13: kvorum.v1.TenantWriteResult.error:type_name -> kvorum.v1.TenantError
+	20, // 14: kvorum.v1.TenantWriteResult.outcome:type_name -> kvorum.v1.TenantOutcome
+	6,  // 15: kvorum.v1.LeaseQuery.route:type_name -> kvorum.v1.TenantRoute
+	0,  // 16: kvorum.v1.LeaseAnswer.error:type_name -> kvorum.v1.TenantError
+	1,  // 17: kvorum.v1.TenantTransaction.Comparison.field:type_name -> kvorum.v1.TenantTransaction.Comparison.Field
+	12, // 18: kvorum.v1.TenantTransaction.Operation.put:type_name -> kvorum.v1.TenantTransaction.Put
+	13, // 19: kvorum.v1.TenantTransaction.Operation.deletion:type_name -> kvorum.v1.TenantTransaction.Deletion
+	3,  // 20: kvorum.v1.TenantTransaction.Operation.transaction:type_name -> kvorum.v1.TenantTransaction
+	21, // [21:21] is the sub-list for method output_type
+	21, // [21:21] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_tenant_write_proto_init() }
@@ -1453,7 +1540,7 @@ func file_kvorum_v1_tenant_write_proto_init() {
 		return
 	}
 	file_kvorum_v1_record_proto_init()
-	file_kvorum_v1_tenant_write_proto_msgTypes[3].OneofWrappers = []any{
+	file_kvorum_v1_tenant_write_proto_msgTypes[4].OneofWrappers = []any{
 		(*TenantWrite_Transaction)(nil),
 		(*TenantWrite_CompactRevision)(nil),
 		(*TenantWrite_Grant)(nil),
@@ -1461,7 +1548,7 @@ func file_kvorum_v1_tenant_write_proto_init() {
 		(*TenantWrite_Member)(nil),
 		(*TenantWrite_Auth)(nil),
 	}
-	file_kvorum_v1_tenant_write_proto_msgTypes[10].OneofWrappers = []any{
+	file_kvorum_v1_tenant_write_proto_msgTypes[11].OneofWrappers = []any{
 		(*TenantTransaction_Operation_Put)(nil),
 		(*TenantTransaction_Operation_Deletion)(nil),
 		(*TenantTransaction_Operation_ReadRevision)(nil),
@@ -1473,7 +1560,7 @@ func file_kvorum_v1_tenant_write_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_tenant_write_proto_rawDesc), len(file_kvorum_v1_tenant_write_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   12,
+			NumMessages:   13,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
