@@ -44,13 +44,15 @@ inline constexpr std::string_view kUserBucket = "authUsers";
 inline constexpr std::string_view kRoleBucket = "authRoles";
 inline constexpr std::string_view kAuthBucket = "auth";
 inline constexpr std::string_view kAuthEnabled = "authEnabled";
+inline constexpr std::string_view kAuthRevision = "authRevision";
 
 // The field numbers of the messages.
 enum KeyField { kKeyField = 1, kCreateField, kModField, kVersionField, kValueField, kLeaseField };
 enum LeaseField { kIdField = 1, kTtlField };
-enum UserField { kPasswordField = 2, kRolesField, kOptionsField };
+enum UserField { kNameField = 1, kPasswordField, kRolesField, kOptionsField };
 enum RoleField { kPermissionsField = 2 };
 enum PermissionField { kTypeField = 1, kStartField, kEndField };
+enum PermissionType { kRead, kWrite, kReadWrite };
 
 // Returns the checksum of a meta page, which is FNV-1a over the fields before it.
 constexpr uint64_t MetaChecksum(std::string_view meta) {

@@ -277,7 +277,6 @@ bool AddUser(std::string_view name, std::string_view message, Snapshot& snapshot
 }
 
 bool AddRole(std::string_view name, std::string_view message, Snapshot& snapshot) {
-  enum Type { kRead, kWrite, kReadWrite };
   const std::optional<MessageFields> fields = ParseFields(message, kPermissionsField);
   Role& role = snapshot.roles.emplace_back(Role{name});
   return fields && std::ranges::all_of(fields->list, [&role](std::string_view item) {

@@ -9,25 +9,6 @@
 
 namespace kvorum::etcd_snapshot {
 
-struct User {
-  std::string_view name;
-  std::string_view password = {};  // a bcrypt hash; empty if no password can log in
-  std::vector<std::string_view> roles = {};
-  bool has_no_password = false;  // it cannot get one either
-};
-
-struct Role {
-  struct Permission {
-    std::string_view key;
-    std::string_view range_end;
-    bool reads = false;
-    bool writes = false;
-  };
-
-  std::string_view name;
-  std::vector<Permission> permissions = {};
-};
-
 // The current state of an etcd. It borrows the bytes of the file.
 struct Snapshot {
   int64_t revision = 1;

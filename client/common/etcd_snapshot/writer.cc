@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <deque>
+#include <map>
 #include <tuple>
 
 #include "client/common/etcd_snapshot/format.h"
@@ -21,7 +22,7 @@ constexpr size_t kMaxChildren = 100;
 constexpr uint64_t kFreeListPage = 2;
 constexpr uint64_t kRootPage = 3;
 constexpr uint64_t kMetaBucketPage = 4;
-constexpr uint64_t kFirstTreePage = 5;
+constexpr uint64_t kFirstBucketPage = 5;
 
 void AppendLittleEndian(std::string& out, uint64_t value, int bytes) {
   for (int i = 0; i < bytes; ++i) {
@@ -245,6 +246,59 @@ class TreeWriter {
   bool is_prepared_ = false;
 };
 
+// The rows of a bucket that is written as one leaf.
+using SmallBucket = std::map<std::string, std::string>;
+
+void AppendLeaf(uint64_t id, const SmallBucket& rows, std::string& out) {
+  PageBuilder page(id, PageType::kLeaf, rows.size());
+  for (const auto& [key, value] : rows) {
+    page.AddRow(key, value);
+  }
+  page.AppendTo(out);
+}
+
+uint64_t PagesOfLeaf(const SmallBucket& rows) {
+  size_t bytes = kPageHeaderBytes;
+  for (const auto& [key, value] : rows) {
+    bytes += kElementBytes + key.size() + value.size();
+  }
+  return PagesFor(bytes);
+}
+
+// etcd searches a user's roles by bisection.
+std::string MessageOfUser(User user) {
+  std::ranges::sort(user.roles);
+  std::string message;
+  wire_format::AppendBytes(kNameField, user.name, message);
+  wire_format::AppendBytes(kPasswordField, user.password, message);
+  for (const std::string_view role : user.roles) {
+    wire_format::AppendBytes(kRolesField, role, message);
+  }
+  std::string options;
+  wire_format::AppendNumber(1, user.has_no_password ? 1 : 0, options);
+  wire_format::AppendBytes(kOptionsField, options, message);
+  return message;
+}
+
+std::string MessageOfRole(const Role& role) {
+  std::string message;
+  wire_format::AppendBytes(kNameField, role.name, message);
+  for (const Role::Permission& permission : role.permissions) {
+    std::string item;
+    wire_format::AppendNumber(kTypeField,
+                              !permission.writes ? kRead
+                              : permission.reads ? kReadWrite
+                                                 : kWrite,
+                              item);
+    wire_format::AppendBytes(kStartField, permission.key, item);
+    if (!permission.range_end.empty()) {
+      wire_format::AppendBytes(kEndField, permission.range_end, item);
+    }
+    wire_format::AppendBytes(kPermissionsField, item, message);
+  }
+  return message;
+}
+
 }  // namespace writer_parts
 
 class Writer::Impl {
@@ -268,8 +322,18 @@ class Writer::Impl {
     return chunk;
   }
 
+  // Returns the page after the small buckets, which precede the two trees.
+  uint64_t first_tree_page() const {
+    uint64_t page = kFirstBucketPage;
+    for (const auto& [name, rows] : auth_buckets) {
+      page += PagesOfLeaf(rows);
+    }
+    return page;
+  }
+
   TreeWriter<Key> keys;
   TreeWriter<Lease> leases;
+  std::map<std::string_view, SmallBucket> auth_buckets;  // their names sort before the others
 
  private:
   // Replaces the buffer with the next part of the file. Returns false at the end.
@@ -308,7 +372,13 @@ class Writer::Impl {
     }
     PageBuilder(kFreeListPage, PageType::kFreeList, 0).AppendTo(buffer_);
 
-    PageBuilder root(kRootPage, PageType::kLeaf, 3);
+    PageBuilder root(kRootPage, PageType::kLeaf, auth_buckets.size() + 3);
+    std::string leaves;
+    for (const auto& [name, rows] : auth_buckets) {
+      const uint64_t page = kFirstBucketPage + leaves.size() / kPageBytes;
+      root.AddBucket(name, page);
+      AppendLeaf(page, rows, leaves);
+    }
     root.AddBucket(kKeyBucket, keys.root_page());
     root.AddBucket(kLeaseBucket, leases.root_page());
     root.AddBucket(kMetaBucket, kMetaBucketPage);
@@ -318,6 +388,7 @@ class Writer::Impl {
     meta.AddRow(kFinishedCompaction, RevisionBytes(revision_, 0));
     meta.AddRow(kScheduledCompaction, RevisionBytes(revision_, 0));
     meta.AppendTo(buffer_);
+    buffer_ += leaves;
   }
 
   const int64_t revision_;
@@ -336,8 +407,21 @@ void Writer::Add(const Key& key) { impl_->keys.Add(key); }
 
 void Writer::Add(const Lease& lease) { impl_->leases.Add(lease); }
 
+void Writer::EnableAuthentication(const Accounts& accounts) {
+  impl_->auth_buckets[kAuthBucket] = {{std::string(kAuthEnabled), "\x01"},
+                                      {std::string(kAuthRevision), BigEndianBytes(1)}};
+  SmallBucket& users = impl_->auth_buckets[kUserBucket];
+  for (const User& user : accounts.users) {
+    users.emplace(user.name, MessageOfUser(user));
+  }
+  SmallBucket& roles = impl_->auth_buckets[kRoleBucket];
+  for (const Role& role : accounts.roles) {
+    roles.emplace(role.name, MessageOfRole(role));
+  }
+}
+
 bool Writer::Prepare(size_t max_items) {
-  return impl_->keys.Prepare(kFirstTreePage, max_items) &&
+  return impl_->keys.Prepare(impl_->first_tree_page(), max_items) &&
          impl_->leases.Prepare(impl_->keys.end_page(), max_items);
 }
 

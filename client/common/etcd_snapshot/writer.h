@@ -28,6 +28,9 @@ class Writer {
   // of `key` must stay valid until the last call of Next.
   void Add(const Key& key);
   void Add(const Lease& lease);
+  // Turns authentication on, and copies the users and the roles, of which each has at most 65,535.
+  // It must precede Prepare.
+  void EnableAuthentication(const Accounts& accounts);
 
   // Sorts or places up to `max_items` keys and leases, at about 1 µs each. Returns true once the
   // layout is complete, which size and Next require.
