@@ -68,8 +68,9 @@ func TestKvorumctlManagesTenants(t *testing.T) {
 		{"alter shop", 2, "--max-bytes"},
 		{"alter other --max-leases 5", 3, "other"},
 		{"alter shop --max-bytes 1GiB --max-leases 5", 0, `2\.8 GiB of memory`},
-		{"bind shop --principal User:ANONYMOUS --read-only", 0, "read-only, without a password"},
-		{"list", 0, `^TENANT.*\nshop +serving +1 +0 +0 B +1\.0 GiB +0% .* main +User:ANONYMOUS and 1 more\n$`},
+		{"bind shop --principal User:ANONYMOUS --read-only", 1, "has users.*--allow-anonymous"},
+		{"bind shop --principal User:ANONYMOUS --read-only --allow-anonymous", 0, "read-only, without a password"},
+		{"list", 0, `^TENANT.*\nshop +serving +1 +0 +0 B +1\.0 GiB +0% .* main +read +User:ANONYMOUS and 1 more\n$`},
 		{"describe shop", 0, `(?s)0 B of 256\.0 MiB, kept for [^\n]+\nleases: +0 of 5.*User:ANONYMOUS +read +no\nUser:shop +read, write +yes`},
 		{"describe shop -o json", 0, `"max_leases": "5"`},
 		{"alter shop --keep-history 5", 2, "not a time"},
@@ -81,7 +82,7 @@ func TestKvorumctlManagesTenants(t *testing.T) {
 		{"unbind shop --principal User:typo --if-exists", 0, "is not bound"},
 		{"unbind shop --principal User:ANONYMOUS", 0, "unbound"},
 		{"delete shop --dry-run", 0, "would delete"},
-		{"list", 0, ` shared +User:shop\n$`},
+		{"list", 0, ` shared +none +User:shop\n$`},
 		{"delete shop", 0, "deleted tenant shop"},
 		{"delete shop", 3, "shop"},
 		{"delete shop --if-exists", 0, "does not exist"},
@@ -99,7 +100,8 @@ func TestKvorumctlShowsTenantsInStatusAndHistory(t *testing.T) {
 	ok(c.Client(clientv3.Config{}).Put(bounded(t), "key", value))(t)
 	requireCtl(t, c, 1, "add --yes", "tenant", "import", cluster.Tenant, saveSnapshot(t, c), "--replace")
 	c.Ctl("tenant", "import", cluster.Tenant, saveSnapshot(t, c), "--replace", "--yes")
-	c.Ctl("tenant", "bind", cluster.Tenant, "--principal=User:alice", "--password-file", c.File("password", "classified"))
+	c.Ctl("tenant", "bind", cluster.Tenant, "--principal=User:alice", "--password-file", c.File("password", "classified"), "--allow-anonymous")
+	requireCtl(t, c, 0, `Tenant test has a password or a client CA, but`, "status")
 	requireCtl(t, c, 0, `(?s)data plane degraded.*Tenant test has used 85%.*\ntest +serving`, "status")
 	requireCtl(t, c, 0, `"tenants": \[\{"name": "test"`, "status", "-o=json")
 	requireCtl(t, c, 0, `(?s)tenant "?test"?: .*User:alice.*"test": create`, "history", "--kind=tenant")

@@ -239,7 +239,7 @@ func TestPasswordsAndTokens(t *testing.T) {
 func TestReadOnlyBinding(t *testing.T) {
 	t.Parallel()
 	c, ctx := cluster.Start(t, cluster.Options{Size: 1}), bounded(t)
-	changeTenant(c, "bind", cluster.Tenant, "--principal=User:reader", "--read-only", passwordFlag(c, "reader"))
+	changeTenant(c, "bind", cluster.Tenant, "--principal=User:reader", "--read-only", passwordFlag(c, "reader"), "--allow-anonymous")
 	writer, reader := c.Client(clientv3.Config{}), logIn(c, "reader")
 	lease := ok(writer.Grant(ctx, 600))(t).ID
 	events := openWatch(t, reader, &pb.WatchCreateRequest{Key: []byte("key")})

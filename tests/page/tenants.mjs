@@ -69,7 +69,8 @@ export async function testTenants(programs, browser) {
     const password = path.join(cluster.directory, 'password');
     fs.writeFileSync(password, 'sesame');
     await cluster.ctl('tenant', 'create', 'shop', '--principal', 'User:ANONYMOUS', '--max-bytes', '1MiB');
-    await cluster.ctl('tenant', 'bind', 'shop', '--principal', 'User:<b>audit', '--read-only', '--password-file', password);
+    await cluster.ctl('tenant', 'bind', 'shop', '--principal', 'User:<b>audit', '--read-only', '--password-file', password,
+                      '--allow-anonymous');
     const put = await fetch(`http://${node.etcd}/v3/kv/put`, {
       method: 'POST', body: JSON.stringify({key: base64('hidden-key'), value: base64('hidden-value'.repeat(75_000))})});
     assert.equal(put.status, 200, await put.text());

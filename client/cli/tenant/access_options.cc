@@ -6,6 +6,7 @@
 #include "client/cli/input.h"
 #include "client/common/scram/scram.h"
 #include "client/common/tls/identity.h"
+#include "client/common/tls/pem_text.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -95,6 +96,12 @@ void AddTenantPortOptions(CLI::App& command, TenantPortArgs& args, bool is_new) 
   }
 }
 
+void AddAllowAnonymousFlag(CLI::App& command, bool& allows_anonymous) {
+  command.add_flag("--allow-anonymous", allows_anonymous,
+                   "Confirm that clients without a password or a certificate get or keep access, "
+                   "although the tenant or its keys are protected");
+}
+
 Reading<v1::TenantBindingChange> ReadTenantBindingChange(const CommandContext& context,
                                                          const TenantBindingArgs& args,
                                                          const v1::TenantInfo::Binding* present) {
@@ -132,6 +139,15 @@ Reading<v1::TenantPort> ReadTenantPort(const TenantPortArgs& args) {
   const Reading<std::vector<tls::Certificate>> authorities = tls::ParseCertificates(*text.value);
   if (!authorities.value) {
     return {std::nullopt, args.client_ca_file + ": " + authorities.why};
+  }
+  for (const std::string& label : tls::PemLabelsOf(*text.value)) {
+    if (!label.ends_with("CERTIFICATE") && !label.ends_with("PRIVATE KEY") &&
+        label != "EC PARAMETERS") {
+      return {std::nullopt,
+              Format("{}: a tenant would ignore the block \"{}\" in it; keep only the "
+                     "CAs' certificates",
+                     args.client_ca_file, label)};
+    }
   }
   port.set_client_ca(tls::ChainAsPem(*authorities.value));  // without any key in the file
   return {port, ""};

@@ -23,6 +23,7 @@ struct TenantPortArgs {
 CLI::Option* AddTenantPrincipalOption(CLI::App& command, TenantBindingArgs& args);
 CLI::Option* AddTenantBindingOptions(CLI::App& command, TenantBindingArgs& args, bool is_new);
 void AddTenantPortOptions(CLI::App& command, TenantPortArgs& args, bool is_new);
+void AddAllowAnonymousFlag(CLI::App& command, bool& allows_anonymous);
 
 // Returns the change that the options describe. The password itself is never sent. `present` is the
 // principal's binding with its salt, or null.

@@ -19,6 +19,7 @@ struct TenantArgs {
   v1::TenantLimits limits;
   bool may_be_done = false;  // --if-not-exists or --if-exists
   bool is_sure = false;
+  bool allows_anonymous = false;
 
   const std::string& principal() const { return binding.change.principal(); }
 };
@@ -59,6 +60,7 @@ ExitCode FinishWithTenantCost(const CommandContext& context, const Result<Respon
 ExitCode RunTenantCreate(const CommandContext& context, const TenantArgs& args) {
   v1::CreateTenantRequest request;
   request.set_name(args.name);
+  request.set_allow_anonymous(args.allows_anonymous);
   *request.mutable_limits() = args.limits;
   const Reading<v1::TenantPort> port = ReadTenantPort(args.port);
   const auto change = ReadTenantBindingChange(context, args.binding, nullptr);
@@ -111,6 +113,7 @@ ExitCode RunTenantAlter(const CommandContext& context, const TenantArgs& args) {
   }
   v1::AlterTenantRequest request;
   request.set_name(args.name);
+  request.set_allow_anonymous(args.allows_anonymous);
   *request.mutable_limits() = args.limits;
   *request.mutable_port() = *port.value;
   const auto answer = context.client->AlterTenant(WithTenantOptions(context, request));
@@ -140,6 +143,7 @@ ExitCode RunTenantBind(const CommandContext& context, const TenantArgs& args) {
   }
   v1::AlterTenantRequest request;
   request.set_name(args.name);
+  request.set_allow_anonymous(args.allows_anonymous);
   *request.add_changes() = *change.value;
   const auto answer = context.client->AlterTenant(WithTenantOptions(context, request));
   if (!answer.ok()) {
@@ -309,6 +313,9 @@ void AddTenantCommands(CLI::App& app, CommandContext& context) {
   remove.add_flag("--yes", args->is_sure,
                   "Confirm the deletion of its keys. A script must pass it");
 
+  for (CLI::App* command : {&create, &alter, &bind}) {
+    AddAllowAnonymousFlag(*command, args->allows_anonymous);
+  }
   for (CLI::App* command : {&create, &alter, &bind, &unbind, &remove}) {
     AddDryRunFlag(*command, context);
   }

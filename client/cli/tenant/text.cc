@@ -1,5 +1,6 @@
 #include "client/cli/tenant/text.h"
 
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -9,6 +10,7 @@
 
 #include "absl/strings/ascii.h"
 #include "client/cli/output.h"
+#include "client/common/tls/certificate.h"
 #include "client/record_text.h"
 
 namespace kvorum::client::cli {
@@ -35,6 +37,19 @@ std::string TenantPrincipalsText(const v1::TenantInfo& tenant) {
 
 std::string TenantPortText(const v1::TenantInfo& tenant) {
   return tenant.has_port() ? tenant.port().port() : "shared";
+}
+
+std::string StrangerAccessText(const v1::TenantInfo& tenant) {
+  switch (tenant.stranger_access()) {
+    case v1::TENANT_STRANGER_ACCESS_NONE:
+      return "none";
+    case v1::TENANT_STRANGER_ACCESS_READ:
+      return "read";
+    case v1::TENANT_STRANGER_ACCESS_WRITE:
+      return "write";
+    default:
+      return "unknown";
+  }
 }
 
 }  // namespace
@@ -97,13 +112,13 @@ std::string TenantAccessText(const v1::TenantInfo::Binding& binding) {
 
 void PrintTenantTable(std::ostream& out, const v1::ListTenantsResponse& list) {
   Table table({"TENANT", "STATE", ">REVISION", ">KEYS", ">SIZE", ">LIMIT", ">USED", ">HISTORY",
-               ">LEASES", "PORT", "PRINCIPALS"});
+               ">LEASES", "PORT", "STRANGERS", "PRINCIPALS"});
   for (const v1::TenantInfo& tenant : list.tenants()) {
     table.Add({tenant.name(), TenantStateText(tenant), CountText(tenant.revision()),
                CountText(tenant.key_count()), TenantSizeText(tenant.bytes()),
                TenantSizeText(tenant.limits().max_bytes()),
                fmt::format("{}%", TenantUsePercent(tenant)), TenantSizeText(tenant.history_bytes()),
-               CountText(tenant.lease_count()), TenantPortText(tenant),
+               CountText(tenant.lease_count()), TenantPortText(tenant), StrangerAccessText(tenant),
                TenantPrincipalsText(tenant)});
   }
   table.Print(out);
@@ -123,6 +138,13 @@ void PrintTenantDetails(std::ostream& out, const v1::TenantInfo& tenant) {
   line("port:", TenantPortText(tenant) +
                     (tenant.port().client_ca().empty() ? "" : ", with its own client CA") +
                     (tenant.port().requires_certificate() ? ", requires a certificate" : ""));
+  const auto authorities = tls::ParseCertificates(tenant.port().client_ca());
+  for (const tls::Certificate& ca : authorities.value.value_or(std::vector<tls::Certificate>())) {
+    line("client CA:",
+         fmt::format("{}, valid until {:%FT%TZ}", ca.subject,
+                     fmt::gmtime(std::chrono::system_clock::to_time_t(ca.not_after))));
+  }
+  line("strangers:", StrangerAccessText(tenant));
   line("revision:", CountText(tenant.revision()));
   line("compacted:", CountText(tenant.compacted_revision()));
   line("keys:", CountText(tenant.key_count()));

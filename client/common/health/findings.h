@@ -61,6 +61,7 @@ enum class Kind {
   kTenantLeasesFilling,
   kTenantHistoryShort,
   kTenantSharesPort,
+  kTenantOpen,
   kBrokersRefused,
   kLocksWaiting,
 };
@@ -106,6 +107,7 @@ inline constexpr auto kKindNames = std::to_array<std::string_view>({"no_leader",
                                                                     "tenant_leases_filling",
                                                                     "tenant_history_short",
                                                                     "tenant_shares_port",
+                                                                    "tenant_open",
                                                                     "brokers_refused",
                                                                     "locks_waiting"});
 static_assert(kKindNames.size() == static_cast<size_t>(Kind::kLocksWaiting) + 1);

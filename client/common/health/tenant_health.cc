@@ -27,6 +27,18 @@ void AddShortHistory(const std::string& name, v1::HealthReport& report) {
              report);
 }
 
+void AddOpenTenant(const std::string& name, v1::HealthReport& report) {
+  AddProblem(Kind::kTenantOpen, Severity::kWarning,
+             fmt::format("Tenant {} has a password or a client CA, but clients without either can "
+                         "read and write all its keys.",
+                         name),
+             fmt::format("Give every client its credential, and run `kvorumctl tenant unbind {0} "
+                         "--principal User:ANONYMOUS` or `kvorumctl tenant alter {0} "
+                         "--require-certificate`.",
+                         name),
+             report);
+}
+
 void AddTenantProblem(const TenantProblem& problem, v1::HealthReport& report) {
   const std::string& name = problem.name();
   switch (problem.cause()) {
@@ -72,6 +84,9 @@ void AddTenantProblem(const TenantProblem& problem, v1::HealthReport& report) {
       break;
     case TenantProblem::CAUSE_HISTORY:
       AddShortHistory(name, report);
+      break;
+    case TenantProblem::CAUSE_OPEN:
+      AddOpenTenant(name, report);
       break;
     default:  // from a newer release
       break;

@@ -105,8 +105,7 @@ class AuthEditor {
   }
 
   v1::TenantError Enable() {
-    const User* anonymous = users_.Find(kAnonymous);
-    if (anonymous == nullptr || anonymous->binding->read_only()) {
+    if (users_.Find(kAnonymous) == nullptr) {
       return v1::TENANT_ERROR_NONE;
     }
     const User* root = users_.Find("User:root");

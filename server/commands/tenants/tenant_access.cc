@@ -10,6 +10,7 @@
 #include "server/base/status_macros.h"
 #include "server/commands/acls/acl_filter.h"
 #include "server/commands/credentials/credentials_commands.h"
+#include "server/commands/tenants/access_guard.h"
 #include "server/commands/tenants/tenant_ports.h"
 #include "server/commands/tenants/user_limits.h"
 #include "server/metadata/common/record_visit.h"
@@ -92,7 +93,6 @@ absl::Status ChangeBinding(const v1::TenantRecord& record, const v1::TenantBindi
   KVORUM_RETURN_IF_ERROR(CheckBindingChange(change, is_new));
   v1::TenantBinding& binding = bindings[change.principal()];
   const std::string before = binding.SerializeAsString();
-  const bool loses_password = binding.has_password() && change.removes_password();
   binding.set_principal(change.principal());
   ChangePassword(change, binding);
   if (change.has_read_only()) {
@@ -108,7 +108,7 @@ absl::Status ChangeBinding(const v1::TenantRecord& record, const v1::TenantBindi
         ShownText(change.principal()), ShownText(binding.roles(0))));
   }
   // A name is cluster-wide if only a certificate of the cluster's CA can identify it.
-  if (is_new || (loses_password && binding.is_local()) || change.accepts_certificate()) {
+  if (is_new || change.accepts_certificate()) {
     binding.set_is_local(record.port() != kSharedPort && change.principal() != kAnonymous &&
                          !change.accepts_certificate() &&
                          (binding.has_password() || !record.client_ca().empty()));
@@ -170,9 +170,10 @@ absl::Status CheckPrincipalsAreFree(const TenantsImage& image, const v1::TenantR
   return absl::OkStatus();
 }
 
-absl::Status ImportRoles(const v1::ImportTenantRequest::Users& users, v1::TenantRecord& record) {
+absl::Status ImportRoles(const google::protobuf::RepeatedPtrField<v1::TenantRole>& imported,
+                         v1::TenantRecord& record) {
   std::map<std::string, v1::TenantRole> roles;
-  for (v1::TenantRole role : users.roles()) {
+  for (v1::TenantRole role : imported) {
     auto& permissions = *role.mutable_permissions();
     if (!IsValidUserName(role.name()) || !std::ranges::all_of(permissions, IsValidPermission)) {
       return InvalidRequest(
@@ -218,14 +219,56 @@ absl::StatusOr<v1::TenantBinding> ImportUser(const v1::TenantBinding& user,
   return binding;
 }
 
+absl::Status CheckSavedBinding(const v1::TenantBinding& binding) {
+  const std::string& principal = binding.principal();
+  const bool is_plain = !binding.has_password() && !binding.only_roles() && !binding.is_local();
+  const bool is_valid = principal.starts_with(kUserPrefix) && principal != kUserPrefix &&
+                        (principal != kAnonymous || is_plain) &&
+                        (!binding.has_password() || IsValidPassword(binding.password())) &&
+                        std::ranges::is_sorted(binding.roles());
+  return is_valid
+             ? absl::OkStatus()
+             : InvalidRequest(fmt::format("the saved binding of {} is invalid; use another backup",
+                                          ShownText(principal)));
+}
+
 }  // namespace
 
 absl::Status ChangeAccess(const CommandContext& context, const AccessChange& change,
                           v1::TenantRecord& record, std::vector<std::string>& effects) {
+  const v1::TenantRecord before = record;
   KVORUM_RETURN_IF_ERROR(ChangePort(context, change.port, record, effects));
   KVORUM_RETURN_IF_ERROR(ChangeBindings(change, record, effects));
   KVORUM_RETURN_IF_ERROR(SettlePort(context.image, change.port, record));
-  return CheckPrincipalsAreFree(context.image.tenants(), record);
+  KVORUM_RETURN_IF_ERROR(CheckPrincipalsAreFree(context.image.tenants(), record));
+  const auto is_anonymous = [](const auto& item) { return item.principal() == kAnonymous; };
+  return CheckNotOpenedByAccident(
+      before, record,
+      {.allows_anonymous = change.allows_anonymous,
+       .binds_anonymous = std::ranges::any_of(change.bind, is_anonymous) ||
+                          std::ranges::any_of(change.changes, is_anonymous)});
+}
+
+absl::Status RestoreUsers(const MetadataImage& image, const v1::TenantRecord& saved,
+                          v1::TenantRecord& record) {
+  if (saved.ByteSizeLong() > 2 * kMaxSettingsBytes) {
+    return MakeError(ErrorReason::LIMIT_EXCEEDED, kUserLimitsText);
+  }
+  if (saved.port() != kSharedPort) {
+    record.set_port(image.tenants().PortOf(record));
+  }
+  KVORUM_RETURN_IF_ERROR(ImportRoles(saved.roles(), record));
+  BindingsByPrincipal bindings;
+  for (const v1::TenantBinding& binding : saved.bindings()) {
+    KVORUM_RETURN_IF_ERROR(CheckSavedBinding(binding));
+    bindings[binding.principal()] = binding;
+  }
+  StoreBindings(std::move(bindings), record);
+  record.set_auth_changes(std::max(record.auth_changes(), saved.auth_changes()) + 1);
+  record.DiscardUnknownFields();
+  KVORUM_RETURN_IF_ERROR(SettlePort(image, v1::TenantPort(), record));
+  KVORUM_RETURN_IF_ERROR(CheckPrincipalsAreFree(image.tenants(), record));
+  return CheckUserLimits(record);
 }
 
 absl::Status ReplaceUsers(const MetadataImage& image, const v1::ImportTenantRequest::Users& users,
@@ -240,7 +283,7 @@ absl::Status ReplaceUsers(const MetadataImage& image, const v1::ImportTenantRequ
   if (users.ByteSizeLong() > kMaxSettingsBytes) {
     return MakeError(ErrorReason::LIMIT_EXCEEDED, kUserLimitsText);
   }
-  KVORUM_RETURN_IF_ERROR(ImportRoles(users, record));
+  KVORUM_RETURN_IF_ERROR(ImportRoles(users.roles(), record));
   BindingsByPrincipal bindings;
   for (const v1::TenantBinding& user : users.users()) {
     KVORUM_ASSIGN_OR_RETURN(bindings[user.principal()], ImportUser(user, record));

@@ -16,6 +16,7 @@ struct AccessChange {
   const google::protobuf::RepeatedPtrField<std::string>& unbind;
   const google::protobuf::RepeatedPtrField<v1::TenantBinding>& bind;
   const google::protobuf::RepeatedPtrField<v1::TenantBindingChange>& changes;
+  bool allows_anonymous = false;
 };
 
 // Applies `change` to `record`, and describes each effect in `effects`.
@@ -24,6 +25,10 @@ absl::Status ChangeAccess(const CommandContext& context, const AccessChange& cha
 
 // Replaces all bindings and roles of `record` with those of an etcd.
 absl::Status ReplaceUsers(const MetadataImage& image, const v1::ImportTenantRequest::Users& users,
+                          v1::TenantRecord& record);
+
+// Replaces all bindings and roles of `record` with those of a tenant's record in a backup.
+absl::Status RestoreUsers(const MetadataImage& image, const v1::TenantRecord& saved,
                           v1::TenantRecord& record);
 
 }  // namespace kvorum::tenants

@@ -36,9 +36,12 @@ absl::StatusOr<int32_t> ParseTenantPort(const CommandPolicy& policy, const std::
 
 absl::Status CheckClientCa(const std::string& pem) {
   constexpr size_t kMaxBytes = size_t{16} << 10;
-  const bool is_valid =
-      pem.empty() || (pem.size() <= kMaxBytes && pem.starts_with("-----BEGIN CERTIFICATE-----") &&
-                      pem.find("PRIVATE KEY") == std::string::npos);
+  constexpr std::string_view kStart = "-----BEGIN CERTIFICATE-----";
+  bool is_valid = pem.empty() || (pem.size() <= kMaxBytes && pem.starts_with(kStart));
+  // The listener would ignore a block of another kind.
+  for (size_t at = 0; is_valid && (at = pem.find("-----BEGIN", at + 1)) != std::string::npos;) {
+    is_valid = pem.compare(at, kStart.size(), kStart) == 0;
+  }
   return is_valid
              ? absl::OkStatus()
              : InvalidRequest("a client CA must have only certificates, in up to 16 KiB of PEM");

@@ -16,6 +16,7 @@
 #include "server/commands/tenants/tenant_writes.h"
 #include "server/metadata/common/request_checks.h"
 #include "server/metadata/tenants/memory_use.h"
+#include "server/metadata/tenants/strangers.h"
 
 namespace kvorum {
 namespace {
@@ -108,6 +109,7 @@ v1::TenantInfo DescribeTenant(const MetadataImage& image, const v1::TenantRecord
   info.set_name(settings.name());
   info.set_id(fmt::format("{:016x}", settings.id()));
   info.set_state(settings.state());
+  info.set_stranger_access(tenants::StrangerAccessOf(settings));
   info.mutable_limits()->set_max_bytes(settings.max_bytes());
   info.mutable_limits()->set_max_history_bytes(settings.max_history_bytes());
   info.mutable_limits()->set_max_leases(settings.max_leases());
@@ -183,9 +185,10 @@ absl::StatusOr<CommandResult<v1::CreateTenantResponse>> Execute(
   std::vector<std::string> changes = {"create"};
   const google::protobuf::RepeatedPtrField<std::string> no_principals;
   KVORUM_RETURN_IF_ERROR(SetTenantLimits(request.limits(), record, changes));
-  KVORUM_RETURN_IF_ERROR(tenants::ChangeAccess(
-      context, {request.port(), no_principals, request.bindings(), request.changes()}, record,
-      changes));
+  KVORUM_RETURN_IF_ERROR(tenants::ChangeAccess(context,
+                                               {request.port(), no_principals, request.bindings(),
+                                                request.changes(), request.allow_anonymous()},
+                                               record, changes));
   record.set_change(fmt::format("{}", fmt::join(changes, ", ")));
   CommandResult<v1::CreateTenantResponse> result;
   *result.response.mutable_tenant() = DescribeTenant(context.image, record, empty.keyspace);
@@ -199,9 +202,10 @@ absl::StatusOr<CommandResult<v1::AlterTenantResponse>> Execute(
   v1::TenantRecord record = tenant->ToRecord();
   std::vector<std::string> changes;
   KVORUM_RETURN_IF_ERROR(SetTenantLimits(request.limits(), record, changes));
-  KVORUM_RETURN_IF_ERROR(tenants::ChangeAccess(
-      context, {request.port(), request.unbind(), request.bind(), request.changes()}, record,
-      changes));
+  KVORUM_RETURN_IF_ERROR(tenants::ChangeAccess(context,
+                                               {request.port(), request.unbind(), request.bind(),
+                                                request.changes(), request.allow_anonymous()},
+                                               record, changes));
   CommandResult<v1::AlterTenantResponse> result;
   *result.response.mutable_tenant() = DescribeTenant(context.image, record, tenant->keyspace);
   if (!changes.empty()) {

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/metadata/tenants/strangers.h"
 #include "server/metadata/tenants/tenant.h"
 
 namespace kvorum::controller {
@@ -69,6 +70,9 @@ void DescribeTenantProblems(const TenantsImage& image, uint64_t generation, int6
     if (tenant.FindBinding(tenants::kAnonymous) != nullptr &&
         image.PortOf(settings) == tenants::kSharedPort) {
       add(TenantProblem::CAUSE_SHARED_PORT, 0);
+    }
+    if (tenants::IsOpenDespiteCredentials(settings)) {
+      add(TenantProblem::CAUSE_OPEN, 0);
     }
   }
   for (auto& [cause, problems] : by_cause) {

@@ -1,0 +1,98 @@
+#include "server/commands/tenants/access_guard.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string_view>
+
+#include "server/base/errors.h"
+#include "server/base/status_macros.h"
+#include "server/metadata/common/request_checks.h"
+#include "server/metadata/tenants/strangers.h"
+#include "server/metadata/tenants/users.h"
+
+namespace kvorum::tenants {
+namespace {
+
+std::string_view VerbsOf(v1::TenantStrangerAccess access) {
+  return access == v1::TENANT_STRANGER_ACCESS_READ ? "read" : "read and write";
+}
+
+bool HasLogins(const v1::TenantRecord& settings) {
+  return std::ranges::any_of(settings.bindings(), [](const v1::TenantBinding& binding) {
+    return binding.has_password() || binding.only_roles();
+  });
+}
+
+absl::Status CheckWidening(const v1::TenantRecord& before, const v1::TenantRecord& after,
+                           const AccessIntent& intent) {
+  const v1::TenantStrangerAccess access = StrangerAccessOf(after);
+  const bool is_wider = access > StrangerAccessOf(before);
+  if (is_wider && (!intent.binds_anonymous || before.requires_certificate())) {
+    return InvalidRequest(fmt::format(
+        "this would let clients without a password or a certificate {} all keys of the tenant {}; "
+        "add --allow-anonymous if that is intended",
+        VerbsOf(access), after.name()));
+  }
+  if (AnonymousAccessOf(after) > AnonymousAccessOf(before) && HasLogins(after)) {
+    return InvalidRequest(fmt::format(
+        "the tenant {} has users, and User:ANONYMOUS would let clients {} all keys without a "
+        "login; add --allow-anonymous if that is intended",
+        after.name(), VerbsOf(AnonymousAccessOf(after))));
+  }
+  if (after.requires_certificate() && after.client_ca().empty() && !before.client_ca().empty() &&
+      AnonymousAccessOf(after) != v1::TENANT_STRANGER_ACCESS_NONE) {
+    return InvalidRequest(fmt::format(
+        "without its own CA, the anonymous tenant {} would admit certificates of the cluster's CA; "
+        "unbind User:ANONYMOUS first, or add --allow-anonymous",
+        after.name()));
+  }
+  if (intent.of_file != v1::TENANT_STRANGER_ACCESS_UNSPECIFIED && access > intent.of_file) {
+    return InvalidRequest(fmt::format(
+        "the file's keys were protected, but clients without a password or a certificate could {} "
+        "them in the tenant {}; add --with-users to keep the file's users, protect the tenant "
+        "first, or add --allow-anonymous",
+        VerbsOf(access), after.name()));
+  }
+  return absl::OkStatus();
+}
+
+// etcd's clients drop a login that is not needed, so nothing else would show that it has no effect.
+absl::Status CheckNewCredentials(const v1::TenantRecord& before, const v1::TenantRecord& after) {
+  const v1::TenantStrangerAccess access = StrangerAccessOf(after);
+  if (access == v1::TENANT_STRANGER_ACCESS_NONE) {
+    return absl::OkStatus();
+  }
+  for (const v1::TenantBinding& binding : after.bindings()) {
+    const v1::TenantBinding* earlier = FindBinding(before, binding.principal());
+    if (binding.has_password() && (earlier == nullptr || !earlier->has_password() ||
+                                   (earlier->only_roles() && !binding.only_roles()))) {
+      return InvalidRequest(fmt::format(
+          "a password for {0} would not protect the tenant {1}, because clients without one can "
+          "{2} all keys; run `kvorumctl tenant unbind {1} --principal User:ANONYMOUS` first, or "
+          "add --allow-anonymous to keep serving those clients",
+          ShownText(binding.principal()), after.name(), VerbsOf(access)));
+    }
+  }
+  if (!after.client_ca().empty() &&
+      (before.client_ca().empty() || access > StrangerAccessOf(before))) {
+    return InvalidRequest(fmt::format(
+        "a client CA would not protect the tenant {}, because clients without a certificate could "
+        "{} all keys; add --require-certificate, or --allow-anonymous to serve those clients",
+        after.name(), VerbsOf(access)));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status CheckNotOpenedByAccident(const v1::TenantRecord& before, const v1::TenantRecord& after,
+                                      const AccessIntent& intent) {
+  if (intent.allows_anonymous) {
+    return absl::OkStatus();
+  }
+  KVORUM_RETURN_IF_ERROR(CheckWidening(before, after, intent));
+  return CheckNewCredentials(before, after);
+}
+
+}  // namespace kvorum::tenants
