@@ -115,8 +115,8 @@ WriteDecision DecideWrite(const MetadataImage& image, uint64_t generation, const
     return DecideMember(image.tenants(), write.member());
   }
   const Tenant* tenant = image.tenants().Find(TenantId(write.tenant_id()));
-  if (const v1::TenantError error = CheckAccess(image.acls(), tenant, generation, write.principal(),
-                                                /*writes=*/true, write.password_version());
+  if (const v1::TenantError error =
+          CheckForwarded(image.acls(), tenant, generation, write, /*writes=*/true);
       error != v1::TENANT_ERROR_NONE) {
     return {error};
   }

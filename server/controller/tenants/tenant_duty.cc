@@ -135,8 +135,9 @@ int64_t TenantDuty::ExecuteWrite(Now now, int index, Execution& execution) {
   } else if (write.has_revoke_lease()) {
     leases_.Forget(TenantId(write.tenant_id()), tenants::LeaseId(write.revoke_lease()));
   }
-  tenants::AddOrigin(*plan_.latest(), now.wall_ms, write.principal(), write.address(),
-                     decision.record);
+  tenants::AddOrigin(*plan_.latest(), now.wall_ms,
+                     write.certificate().empty() ? write.principal() : write.certificate(),
+                     write.address(), decision.record);
   std::vector<v1::MetadataRecord> records(2);
   records[0] = std::move(decision.record);
   records[1] = MakeTenantOutcomeRecord(std::move(decision.outcome));

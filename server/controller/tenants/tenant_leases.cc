@@ -32,9 +32,8 @@ void TenantLeases::Extend(TimePoint now, TenantId tenant, tenants::LeaseId lease
 v1::LeaseAnswer TenantLeases::Answer(TimePoint now, const v1::LeaseQuery& query,
                                      bool& is_committed) {
   const auto check_access = [&](const MetadataImage& image) {
-    return tenants::CheckAccess(image.acls(), image.tenants().Find(TenantId(query.tenant_id())),
-                                generation_, query.principal(), query.renews(),
-                                query.password_version());
+    return tenants::CheckForwarded(image.acls(), image.tenants().Find(TenantId(query.tenant_id())),
+                                   generation_, query, query.renews());
   };
   const tenants::Tenant* tenant = plan_.latest()->tenants().Find(TenantId(query.tenant_id()));
   v1::LeaseAnswer answer;

@@ -48,8 +48,18 @@ std::string SignToken(const tenants::Tenant& tenant, const v1::TenantBinding& bi
                       key, claims + password.stored_key() + password.bcrypt()));
 }
 
-bool IsServedOn(const tenants::Tenant& tenant, int32_t port) {
-  return port == 0 ? tenant.settings->port() <= 0 : tenant.settings->port() == port;
+// A token never expires, so its expiry identifies the issuing tenant instead. A further field would
+// make the token invalid on members of 0.7.
+constexpr int64_t kLatestExpiry = std::numeric_limits<int64_t>::max();
+constexpr uint64_t kIssuerMarks = uint64_t{1} << 60;
+
+int64_t ExpiryOfIssuer(TenantId tenant) {
+  return kLatestExpiry - 1 - static_cast<int64_t>(tenant.value() % kIssuerMarks);
+}
+
+bool NamesIssuer(const TokenClaims& claims) {
+  return claims.expiry_s < kLatestExpiry &&
+         claims.expiry_s >= ExpiryOfIssuer(TenantId(kIssuerMarks - 1));
 }
 
 // Returns the user that the call's certificate names in `tenant`, or null.
@@ -65,7 +75,24 @@ std::string ClaimedPrincipalOf(const std::string& token) {
 }
 
 std::string Access::MakeToken(const tenants::Tenant& tenant, const v1::TenantBinding& binding) {
-  return SignToken(tenant, binding, std::numeric_limits<int64_t>::max());
+  return SignToken(tenant, binding, ExpiryOfIssuer(tenant.id()));
+}
+
+bool Access::HasForeignToken(const CallHead& head) const {
+  const tenants::Tenant* owner = OwnerOfPort(head.port);
+  const std::optional<TokenClaims> claims = ParseToken(head.token);
+  if (owner == nullptr || !claims.has_value()) {
+    return false;
+  }
+  return NamesIssuer(*claims) ? claims->expiry_s != ExpiryOfIssuer(owner->id())
+                              : owner->FindBinding(claims->principal) == nullptr;
+}
+
+bool Access::HasLeftMainPort(const CallHead& head, std::string_view principal) const {
+  const tenants::Tenant* owner = OwnerOfPort(head.port);
+  const tenants::Tenant* other = member_.view.tenants->FindByPrincipal(principal);
+  return head.port == 0 && owner != nullptr && owner->FindBinding(principal) == nullptr &&
+         other != nullptr && other->FindBinding(principal)->has_password();
 }
 
 const tenants::Tenant* Access::OwnerOfPort(int32_t port) const {
@@ -77,7 +104,7 @@ const tenants::Tenant* Access::TenantOfName(int32_t port, std::string_view princ
     return owner;
   }
   const tenants::Tenant* tenant = member_.view.tenants->FindByPrincipal(principal);
-  return tenant != nullptr && IsServedOn(*tenant, port) ? tenant : nullptr;
+  return tenant != nullptr && tenants::IsServedOn(*tenant, port) ? tenant : nullptr;
 }
 
 bool Access::IsAuthenticationOn(int32_t port) const {
@@ -154,6 +181,8 @@ absl::StatusOr<Grant> Access::Admit(const CallHead& head, int64_t wall_ms, bool 
   Grant grant = Grant::WithoutTenant(head);
   if (!head.token.empty() && IsAuthenticationOn(head.port)) {
     KVORUM_RETURN_IF_ERROR(AdmitToken(head, wall_ms, grant));
+  } else if (!head.token.empty() && HasForeignToken(head)) {
+    return ToStatus(Error::kInvalidAuthToken);
   } else if (!head.token.empty() && !is_current && ParseToken(head.token).has_value()) {
     return ToStatus(Error::kInvalidAuthToken);  // another member may have seen authentication start
   } else {
@@ -166,6 +195,8 @@ absl::StatusOr<Grant> Access::Admit(const CallHead& head, int64_t wall_ms, bool 
     }
   }
   KVORUM_RETURN_IF_ERROR(Check(grant, /*writes=*/false));
+  grant.required_certificate =
+      member_.view.tenants->Find(grant.tenant)->settings->requires_certificate();
   return grant;
 }
 
@@ -196,7 +227,7 @@ absl::Status Access::CheckVersion(const Grant& grant, bool writes,
       tenant->users->Find(tenants::kAnonymous) == nullptr && IsAuthenticationOn(grant.port)) {
     return ToStatus(Error::kUserEmpty);
   }
-  if ((tenant != nullptr && !IsServedOn(*tenant, grant.port)) ||
+  if ((tenant != nullptr && !tenants::IsServedOn(*tenant, grant.port)) ||
       (!grant.certificate.empty() && tenants::IsBlockedPrincipal(*view.acls, grant.certificate))) {
     return ToStatus(Error::kPermissionDenied);
   }

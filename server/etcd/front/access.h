@@ -24,9 +24,15 @@ struct Grant {
   int32_t port = 0;
   std::string address = {};
   std::string certificate = {};
+  bool required_certificate = false;  // the tenant did when it admitted the call
 
   static Grant WithoutTenant(const CallHead& head) {
     return {.port = head.port, .address = head.address, .certificate = head.principal};
+  }
+  // Returns the caller's name for the history and the traffic. A certificate can name a caller that
+  // has only the permissions of User:ANONYMOUS.
+  const std::string& shown_name() const {
+    return principal == tenants::kAnonymous && !certificate.empty() ? certificate : principal;
   }
 };
 
@@ -56,6 +62,11 @@ class Access {
   bool IsAuthenticationOn(int32_t port) const;
   // Returns an error if the port's tenant does not accept the connection's certificate.
   absl::Status CheckCertificate(const CallHead& head) const;
+
+  // These two recognize the credentials of another tenant on a port that needs no login. Ignoring
+  // them would let that tenant's client work in the wrong tenant.
+  bool HasForeignToken(const CallHead& head) const;
+  bool HasLeftMainPort(const CallHead& head, std::string_view principal) const;
 
   // Returns a token that holds on every member until the password changes. It never expires,
   // because several client libraries log in only once.

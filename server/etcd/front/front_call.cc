@@ -9,6 +9,16 @@
 #include "server/metadata/tenants/work.h"
 
 namespace kvorum::etcd {
+namespace {
+
+v1::TenantRoute RouteOf(const Grant& grant) {
+  v1::TenantRoute route;
+  route.set_port(grant.port);
+  route.set_requires_certificate(grant.required_certificate);
+  return route;
+}
+
+}  // namespace
 
 absl::Status KeepWatchResumable(const absl::Status& status, Method method, bool requires_leader) {
   const bool would_close =
@@ -138,7 +148,7 @@ void FrontCall::ReportTraffic() {
     return;
   }
   const std::string_view prefix = prefix_.has_value() ? *prefix_ : std::string_view();
-  context_.traffic.Add(grant_.tenant, {grant_.principal, grant_.address, prefix}, traffic_);
+  context_.traffic.Add(grant_.tenant, {grant_.shown_name(), grant_.address, prefix}, traffic_);
   context_.counters[grant_.tenant].traffic += std::exchange(traffic_, {});
 }
 
@@ -261,6 +271,7 @@ void FrontCall::AskLease(tenants::LeaseId lease, bool renews,
   query.set_tenant_id(grant_.tenant.value());
   query.set_principal(grant_.principal);
   query.set_password_version(grant_.password_version);
+  *query.mutable_route() = RouteOf(grant_);
   query.set_lease_id(lease.value());
   query.set_renews(renews);
   context_.leases.Add({.is_cancelled = {shared_from_this(), &has_ended_},
@@ -296,6 +307,10 @@ absl::Status FrontCall::Write(v1::TenantWrite write,
   write.set_principal(grant_.principal);
   write.set_address(grant_.address);
   write.set_password_version(grant_.password_version);
+  *write.mutable_route() = RouteOf(grant_);
+  if (grant_.shown_name() != grant_.principal) {
+    write.set_certificate(grant_.shown_name());
+  }
   // The node loop may be the last to hold this flag, so it must not own the call.
   write_cancelled_ = std::make_shared<OneWayFlag>();
   context_.writes.Add(

@@ -37,7 +37,12 @@ class LoginCall final : public FrontCall {
       return;
     }
     if (!access.IsAuthenticationOn(head_.port)) {
-      Finish(ToStatus(Error::kAuthNotEnabled));
+      // After kAuthNotEnabled, a client continues without its login.
+      if (access.HasForeignToken(head_) || access.HasLeftMainPort(head_, principal_)) {
+        Refuse(access.OwnerOfPort(head_.port), nullptr);
+      } else {
+        Finish(ToStatus(Error::kAuthNotEnabled));
+      }
       return;
     }
     // An unknown user costs a hash too, so that the time does not reveal who exists.

@@ -67,6 +67,11 @@ v1::TenantError CheckAccess(const AclsImage& acls, const Tenant* tenant, uint64_
   return tenant->Serves(generation) ? v1::TENANT_ERROR_NONE : v1::TENANT_ERROR_NOT_SERVING;
 }
 
+bool IsRouteCurrent(const Tenant& tenant, const v1::TenantRoute& route) {
+  return IsServedOn(tenant, route.port()) &&
+         (route.requires_certificate() || !tenant.settings->requires_certificate());
+}
+
 bool CoversReads(const KeySet& permitted, const v1::TenantReads& reads) {
   return std::ranges::all_of(reads.ranges(), [&](const v1::TenantReads::Range& range) {
     return permitted.Covers(KeyRange{range.key(), range.range_end()});

@@ -17,6 +17,24 @@ bool IsBlockedPrincipal(const AclsImage& acls, std::string_view principal);
 v1::TenantError CheckAccess(const AclsImage& acls, const Tenant* tenant, uint64_t generation,
                             std::string_view principal, bool writes, uint64_t password_version = 0);
 
+// Returns true if the tenant serves on `port`, which is 0 for the main one.
+inline bool IsServedOn(const Tenant& tenant, int32_t port) {
+  return port == 0 ? tenant.settings->port() <= 0 : tenant.settings->port() == port;
+}
+
+// Returns true if the tenant still accepts the connection on which a member has admitted a call.
+bool IsRouteCurrent(const Tenant& tenant, const v1::TenantRoute& route);
+
+// Returns why the leader refuses a TenantWrite or a LeaseQuery, or no error. `tenant` can be null.
+template <typename Call>
+v1::TenantError CheckForwarded(const AclsImage& acls, const Tenant* tenant, uint64_t generation,
+                               const Call& call, bool writes) {
+  if (tenant != nullptr && call.has_route() && !IsRouteCurrent(*tenant, call.route())) {
+    return v1::TENANT_ERROR_DENIED;
+  }
+  return CheckAccess(acls, tenant, generation, call.principal(), writes, call.password_version());
+}
+
 bool CoversReads(const KeySet& permitted, const v1::TenantReads& reads);
 // Returns true if the lease does not exist, or `permitted` has all its keys.
 bool CoversLease(const KeySet& permitted, const Keyspace& keyspace, LeaseId lease);

@@ -9,6 +9,7 @@
 
 #include "server/commands/tenants/tenant_ports.h"
 #include "server/commands/tenants/user_limits.h"
+#include "server/metadata/tenants/strangers.h"
 #include "server/metadata/tenants/work.h"
 #include "tests/unit/commands/tenant_world.h"
 
@@ -136,6 +137,72 @@ TEST_F(TenantAccessTest, RemovingAPasswordKeepsTheCertificate) {
   request.mutable_changes(0)->set_removes_password(true);
   ASSERT_TRUE(Run(request).ok());
   EXPECT_EQ(image().FindByPrincipal("User:app"), &tenant());
+}
+
+TEST_F(TenantAccessTest, RemovingAPasswordGivesTheClustersCaNoUser) {
+  ASSERT_TRUE(SetPort("app", "2401").ok());
+  v1::AlterTenantRequest request = PasswordChange('a');
+  request.mutable_changes(0)->set_principal("User:local");
+  ASSERT_TRUE(Run(request).ok());
+  request.mutable_changes(0)->clear_password();
+  request.mutable_changes(0)->set_removes_password(true);
+  ASSERT_TRUE(Run(request).ok());
+  EXPECT_EQ(image().FindByPrincipal("User:local"), nullptr);
+}
+
+TEST_F(TenantAccessTest, TheLeaderChecksThePortAndTheNeedForACertificate) {
+  v1::TenantWrite write;
+  AddPut(write, "a", "v");
+  write.mutable_route()->set_port(0);
+  EXPECT_EQ(Write(write), v1::TENANT_ERROR_NONE);
+  ASSERT_TRUE(SetPort("app", "2401").ok());
+  EXPECT_EQ(Write(write), v1::TENANT_ERROR_DENIED);
+  write.mutable_route()->set_port(2401);
+  EXPECT_EQ(Write(write), v1::TENANT_ERROR_NONE);
+  v1::AlterTenantRequest request;
+  request.set_name("app");
+  request.mutable_port()->set_requires_certificate(true);
+  ASSERT_TRUE(Run(request).ok());
+  EXPECT_EQ(Write(write), v1::TENANT_ERROR_DENIED);
+  write.clear_route();  // as from a member of an earlier release
+  EXPECT_EQ(Write(write), v1::TENANT_ERROR_NONE);
+}
+
+TEST_F(TenantAccessTest, APasswordBesideAnonymousAccessIsConfirmedOnce) {
+  v1::AlterTenantRequest opening;
+  opening.set_name("app");
+  opening.add_changes()->set_principal(std::string(kAnonymous));
+  ASSERT_TRUE(Run(opening).ok());
+  v1::AlterTenantRequest password = PasswordChange('a');
+  EXPECT_THAT(Run(password), HasReason(ErrorReason::INVALID_REQUEST));
+  password.set_allow_anonymous(true);
+  ASSERT_TRUE(Run(password).ok());
+  EXPECT_TRUE(IsOpenDespiteCredentials(*tenant().settings));
+  EXPECT_TRUE(Run(PasswordChange('b')).ok());
+  EXPECT_TRUE(Run(opening).ok());
+  opening.mutable_changes(0)->set_read_only(true);
+  EXPECT_TRUE(Run(opening).ok());
+  EXPECT_EQ(StrangerAccessOf(*tenant().settings), v1::TENANT_STRANGER_ACCESS_READ);
+  opening.mutable_changes(0)->set_read_only(false);
+  EXPECT_THAT(Run(opening), HasReason(ErrorReason::INVALID_REQUEST));
+}
+
+TEST_F(TenantAccessTest, AnAnonymousTenantKeepsItsCertificatesUnlessConfirmed) {
+  v1::AlterTenantRequest request;
+  request.set_name("app");
+  request.add_changes()->set_principal(std::string(kAnonymous));
+  request.mutable_port()->set_client_ca("-----BEGIN CERTIFICATE-----");
+  EXPECT_THAT(Run(request), HasReason(ErrorReason::INVALID_REQUEST));
+  request.mutable_port()->set_requires_certificate(true);
+  ASSERT_TRUE(Run(request).ok());
+  EXPECT_EQ(StrangerAccessOf(*tenant().settings), v1::TENANT_STRANGER_ACCESS_NONE);
+  request.mutable_port()->set_client_ca("");
+  EXPECT_THAT(Run(request), HasReason(ErrorReason::INVALID_REQUEST));
+  request.mutable_port()->set_requires_certificate(false);
+  EXPECT_THAT(Run(request), HasReason(ErrorReason::INVALID_REQUEST));
+  request.set_allow_anonymous(true);
+  ASSERT_TRUE(Run(request).ok());
+  EXPECT_EQ(StrangerAccessOf(*tenant().settings), v1::TENANT_STRANGER_ACCESS_WRITE);
 }
 
 TEST_F(TenantAccessTest, AnAnonymousTenantNeverSharesAPort) {
