@@ -267,19 +267,19 @@ class RestoreTest(SiteTest):
         problems = self.site.ctl("status")["health_report"].get("problems", [])
         return [problem for problem in problems if problem["kind"] == "locks_waiting"]
 
-    def test_a_tenant_with_credentials_waits_for_the_resume(self):
+    def test_every_tenant_waits_for_the_resume(self):
         site = self.site
         site.set_password("create", "leaked")
         site.ctl("tenant", "create", "public", ANONYMOUS, "--port=2401")
         site.ctl("backup", "save", self.backup)
         site.restore(self.backup)
-        wait_for(lambda: "header" in call_etcd("127.0.0.1:2401", "kv/put", key=b"key"), "the public tenant serves")
         site.set_password("bind", "new")
         revisions = {tenant["name"]: int(tenant["revision"]) for tenant in site.ctl("tenant", "list")["tenants"]}
-        self.assertLess(revisions["app"], 10)
+        self.assertLess(max(revisions.values()), 10)
         self.assertNotIn("header", site.put_as_app("new"))
         site.ctl("cluster", "resume")
         wait_for(lambda: "header" in site.put_as_app("new"), "the tenant serves")
+        wait_for(lambda: "header" in call_etcd("127.0.0.1:2401", "kv/put", key=b"key"), "the public tenant serves")
         site.ctl("config", "set", "--broker-default", "broker.unfence.enable=false")
         site.nodes[1].stop()
         site.start(1)

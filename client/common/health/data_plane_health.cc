@@ -31,7 +31,7 @@ void AddHoldProblem(const v1::DataPlaneStatus& status, v1::HealthReport& report)
     AddProblem(
         Kind::kAwaitsResume, Severity::kCritical,
         "The cluster was restored from a backup. Until it is resumed, brokers stay fenced "
-        "and only super-users can write. Tenants that have credentials do not serve.",
+        "and only super-users can write. Tenants do not serve.",
         "Start the brokers, review the ACLs and bindings, and run `kvorumctl cluster resume`.",
         report);
   } else if (status.unfencing_disabled()) {

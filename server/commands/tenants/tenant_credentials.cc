@@ -12,8 +12,7 @@ namespace kvorum {
 
 bool IsHeldUntilResume(const MetadataImage& image, const v1::TenantRecord& tenant,
                        uint64_t generation) {
-  return tenant.generation() != generation && AwaitsResume(image.provenance(), image.configs()) &&
-         HasCredential(tenant);
+  return tenant.generation() != generation && AwaitsResume(image.provenance(), image.configs());
 }
 
 bool AddsFirstCredential(const TenantsImage& image,

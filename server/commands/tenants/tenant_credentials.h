@@ -13,7 +13,7 @@
 namespace kvorum {
 
 // Returns true if the tenant must not serve until `cluster resume`, because the backup can contain
-// credentials that were revoked later.
+// credentials or anonymous access that were revoked later.
 bool IsHeldUntilResume(const MetadataImage& image, const v1::TenantRecord& tenant,
                        uint64_t generation);
 
