@@ -19,6 +19,7 @@
 #include "server/base/status_macros.h"
 #include "server/kafka/kraft_files/import.h"
 #include "server/kafka/properties/listener_security.h"
+#include "server/metadata/tenants/strangers.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -63,8 +64,10 @@ class TenantScan final : public BackupScan {
   absl::Status Add(std::string_view bytes) override { return extractor_.Add(bytes); }
   absl::StatusOr<InspectedBackup> Finish() override {
     KVORUM_ASSIGN_OR_RETURN(backup::ExtractedTenant tenant, extractor_.Finish());
+    tenant.settings.clear_secret();
     return InspectedBackup{.head = tenant.head,
-                           .tenant_revision = tenant.settings.revision(),
+                           .tenant_settings = tenant.settings,
+                           .tenant_stranger_access = tenants::StrangerAccessOf(tenant.settings),
                            .tenant_content = std::move(tenant.content)};
   }
 

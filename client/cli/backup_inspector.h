@@ -12,6 +12,7 @@
 #include "client/common/tls/stores.h"
 #include "kvorum/v1/backup.pb.h"
 #include "kvorum/v1/record.pb.h"
+#include "kvorum/v1/tenant.pb.h"
 
 namespace kvorum::client::cli {
 
@@ -20,7 +21,8 @@ struct InspectedBackup {
   std::string digest;         // SHA-256
   v1::BackupSummary summary;  // empty if the records were not replayed
   // Only ScanTenant sets these.
-  int64_t tenant_revision = 0;
+  v1::TenantRecord tenant_settings = {};  // without its secret
+  v1::TenantStrangerAccess tenant_stranger_access = v1::TENANT_STRANGER_ACCESS_UNSPECIFIED;
   std::vector<v1::TenantContentRecord> tenant_content = {};
 };
 
@@ -60,7 +62,7 @@ class BackupInspector {
   virtual std::unique_ptr<BackupScan> ScanChecksums() const = 0;
   // Also replays the records, with the code that controllers use for a restore.
   virtual std::unique_ptr<BackupScan> ScanContents() const = 0;
-  // Verifies the checksums, and keeps only the keys and leases of the tenant `name`.
+  // Verifies the checksums, and keeps only the tenant `name`.
   virtual std::unique_ptr<BackupScan> ScanTenant(const std::string& name) const = 0;
   // Returns true if a file that starts with these bytes claims to be a backup.
   virtual bool IsBackup(std::string_view start) const = 0;

@@ -302,6 +302,8 @@ kvorumctl tenant import patroni cluster.backup --replace
 kvorumctl tenant import shop snapshot.db.gz --prefix /shop/
 # Move an etcd in with its users, roles and passwords
 kvorumctl tenant import vitess snapshot.db --with-users
+# Bring back a deleted tenant with its users, port and limits
+kvorumctl tenant import vitess cluster.backup --with-users
 # Save a tenant as a snapshot that etcd can restore
 kvorumctl tenant export patroni snapshot.db
 # Do the same from a backup, without a cluster

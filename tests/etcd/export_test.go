@@ -62,7 +62,6 @@ func TestImportTakesBackupsGzipPipesAndPrefixes(t *testing.T) {
 		"cut.backup: ":       {c.File("cut.backup", string(whole[:len(whole)-1]))},
 		"has no tenant none": {backup, "--from-tenant=none"},
 		"needs a backup":     {snapshot, "--from-tenant=other"},
-		"etcd snapshot":      {backup, "--with-users"},
 		"excludes":           {snapshot, "--prefix=a/"},
 	} {
 		requireCtl(t, c, 2, pattern, append([]string{"tenant", "import", cluster.Tenant, "--replace", "--yes"}, args...)...)
@@ -72,7 +71,8 @@ func TestImportTakesBackupsGzipPipesAndPrefixes(t *testing.T) {
 
 	ok(other.Delete(bounded(t), "a/foreign"))(t)
 	requireCtl(t, c, 2, "no key has the prefix", "tenant", "import", "other", snapshot, "--prefix=c/")
-	c.Ctl("tenant", "import", "other", backup, "--from-tenant", cluster.Tenant, "--prefix=a/")
+	requireCtl(t, c, 1, "erases the history.*--yes", "tenant", "import", "other", backup, "--from-tenant", cluster.Tenant, "--prefix=a/")
+	c.Ctl("tenant", "import", "other", backup, "--from-tenant", cluster.Tenant, "--prefix=a/", "--yes")
 	requireSameContents(t, readContents(t, other), onlyTeam(original, "a/"))
 }
 

@@ -72,6 +72,16 @@ Reading<v1::ImportTenantRequest::Users> ImportedUsersOf(const etcd_snapshot::Sna
   return {std::move(all), ""};
 }
 
+std::string LockedUsersText(const std::vector<etcd_snapshot::User>& users) {
+  std::vector<std::string_view> names;
+  for (const etcd_snapshot::User& user : users) {
+    if (user.password.empty() && !user.has_no_password) {
+      names.push_back(user.name);
+    }
+  }
+  return fmt::format("{}", fmt::join(names, ", "));
+}
+
 std::string EtcdUsersText(const std::vector<etcd_snapshot::User>& users) {
   std::vector<std::string> items;
   for (const etcd_snapshot::User& user : users) {

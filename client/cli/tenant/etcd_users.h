@@ -15,4 +15,7 @@ Reading<v1::ImportTenantRequest::Users> ImportedUsersOf(const etcd_snapshot::Sna
 // Returns a list such as "root (role root), viewer (roles shop, audit)".
 std::string EtcdUsersText(const std::vector<etcd_snapshot::User>& users);
 
+// Returns the names of the users that should have a password but cannot log in, or an empty string.
+std::string LockedUsersText(const std::vector<etcd_snapshot::User>& users);
+
 }  // namespace kvorum::client::cli

@@ -1,15 +1,18 @@
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <chrono>
-#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
 #include "client/cli/json.h"
+#include "client/cli/tenant/access_options.h"
 #include "client/cli/tenant/calls.h"
 #include "client/cli/tenant/etcd_users.h"
 #include "client/cli/tenant/tenant_source.h"
@@ -24,7 +27,7 @@ namespace {
 // The controllers' rules. They are checked here too, so that an import does not fail halfway.
 constexpr size_t kTenantKeyOverheadBytes = 128;
 constexpr size_t kMaxTenantKeyBytes = 3 << 20;  // with its value
-constexpr int64_t kMaxKeysOfTenantLease = 50'000;
+constexpr size_t kDefaultRequestBytes = 3 << 19;
 constexpr int64_t kMinTenantTtlSeconds = 2;
 constexpr int64_t kMaxTenantTtlSeconds = 9'000'000'000;
 
@@ -38,6 +41,8 @@ struct TenantImportArgs {
   bool replaces = false;
   bool with_users = false;
   bool is_sure = false;
+  bool allows_anonymous = false;
+  bool lock_holders_stopped = false;
 };
 
 size_t TenantBytesOf(const etcd_snapshot::Key& key) {
@@ -47,17 +52,16 @@ size_t TenantBytesOf(const etcd_snapshot::Key& key) {
 // Moves the contents of one file into one tenant.
 class TenantImporter {
  public:
-  TenantImporter(const CommandContext& context, const TenantImportArgs& args,
-                 etcd_snapshot::Snapshot snapshot)
-      : context_(context), args_(args), snapshot_(std::move(snapshot)) {
+  TenantImporter(const CommandContext& context, const TenantImportArgs& args, TenantSource& source)
+      : context_(context), args_(args), source_(source), snapshot_(source.snapshot()) {
+    std::set<int64_t> leases = {0};
     for (const etcd_snapshot::Lease& lease : snapshot_.leases) {
-      keys_by_lease_[lease.id] = 0;
+      leases.insert(lease.id);
     }
     for (etcd_snapshot::Key& key : snapshot_.keys) {
       total_bytes_ += static_cast<int64_t>(TenantBytesOf(key));
-      if (const auto lease = keys_by_lease_.find(key.lease); lease != keys_by_lease_.end()) {
-        ++lease->second;
-      } else if (std::exchange(key.lease, 0) != 0) {
+      if (!leases.contains(key.lease)) {
+        key.lease = 0;
         ++orphan_count_;
       }
     }
@@ -66,25 +70,20 @@ class TenantImporter {
   }
 
   ExitCode Run() {
-    const Result<v1::TenantInfo> tenant = FindTenant(context_, args_.name);
+    const Result<v1::TenantInfo> tenant = FindTarget();
     if (!tenant.ok()) {
       return context_.Fail(tenant.error());
     }
     if (const std::string obstacle = FindObstacle(*tenant); !obstacle.empty()) {
       return context_.Refuse(obstacle, ExitCode::kConflict);
     }
-    if (args_.with_users) {
-      Reading<v1::ImportTenantRequest::Users> users = ImportedUsersOf(snapshot_);
-      if (!users.value || !tenant->has_port()) {
-        return context_.Refuse(users.value ? kOldControllersText : users.why);
-      }
-      users_ = *std::move(users.value);
+    if (const std::string problem = ChooseUsers(*tenant); !problem.empty()) {
+      return context_.Refuse(problem);
     }
     PrintNotes();
-    if (args_.replaces && tenant->key_count() > 0 && !context_.dry_run &&
-        !context_.Confirm(fmt::format("this permanently deletes {} of tenant {}",
-                                      TenantCountText(tenant->key_count(), "key"), args_.name),
-                          args_.is_sure, /*script_needs_yes=*/true)) {
+    if (const std::string loss = DescribeLoss(*tenant);
+        !loss.empty() && !context_.dry_run &&
+        !context_.Confirm(loss, args_.is_sure, /*script_needs_yes=*/true)) {
       return ExitCode::kFailed;
     }
     request_.mutable_begin()->set_revision(snapshot_.revision);
@@ -92,7 +91,8 @@ class TenantImporter {
     if (!Send()) {
       return context_.Fail(error_);
     }
-    if (!context_.dry_run && !(WaitUntilCleared() && SendContent() && SendFinish())) {
+    const auto locks_end = std::chrono::steady_clock::now() + PlanLockWait(*tenant);
+    if (!context_.dry_run && !(WaitUntilCleared() && SendContent() && SendFinish(locks_end))) {
       const ExitCode code = context_.Fail(error_);
       context_.err << Format(
           "The import is incomplete, and tenant {} does not serve until one succeeds. Run the "
@@ -107,6 +107,97 @@ class TenantImporter {
  private:
   int64_t key_count() const { return static_cast<int64_t>(snapshot_.keys.size()); }
   int64_t lease_count() const { return static_cast<int64_t>(snapshot_.leases.size()); }
+
+  bool restores_settings() const { return args_.with_users && source_.is_backup(); }
+
+  // Returns the tenant. If the import creates it again, the result has only its limits.
+  Result<v1::TenantInfo> FindTarget() {
+    Result<v1::TenantInfo> tenant = FindTenant(context_, args_.name);
+    if (tenant.ok() || tenant.error().code != grpc::StatusCode::NOT_FOUND || !source_.is_backup() ||
+        source_.saved_settings().name() != args_.name) {
+      return tenant;
+    }
+    if (!args_.with_users) {
+      return LocalError(grpc::StatusCode::NOT_FOUND,
+                        Format("there is no tenant {}. Add --with-users to create it with the "
+                               "users, the port and the limits that it has in the backup",
+                               args_.name));
+    }
+    recreates_ = true;
+    v1::TenantInfo saved;
+    saved.mutable_limits()->set_max_bytes(
+        std::max(source_.saved_settings().max_bytes(), total_bytes_));
+    saved.mutable_limits()->set_max_leases(
+        std::max(source_.saved_settings().max_leases(), lease_count()));
+    limits_ = saved.limits();
+    return saved;
+  }
+
+  // Returns why the file's users cannot be imported, or an empty string.
+  std::string ChooseUsers(const v1::TenantInfo& tenant) {
+    if (!args_.with_users) {
+      return "";
+    }
+    if (source_.is_backup()) {
+      const bool is_known = tenant.stranger_access() != v1::TENANT_STRANGER_ACCESS_UNSPECIFIED;
+      return is_known || recreates_ ? "" : kOldControllersText;
+    }
+    Reading<v1::ImportTenantRequest::Users> users = ImportedUsersOf(snapshot_);
+    if (!users.value || !tenant.has_port()) {
+      return users.value ? kOldControllersText : users.why;
+    }
+    users_ = *std::move(users.value);
+    return "";
+  }
+
+  // Returns what the operator must confirm, or an empty string.
+  std::string DescribeLoss(const v1::TenantInfo& tenant) const {
+    std::vector<std::string> losses;
+    if (args_.replaces && tenant.key_count() > 0) {
+      losses.push_back(fmt::format("permanently deletes {} of tenant {}",
+                                   TenantCountText(tenant.key_count(), "key"), args_.name));
+    } else if (tenant.state() == v1::TENANT_STATE_SERVING && tenant.history_bytes() > 0) {
+      losses.push_back(
+          fmt::format("permanently erases the history of tenant {}, from which "
+                      "`kvorumctl tenant undo` can bring back deleted keys",
+                      args_.name));
+    }
+    if (const std::string names = LockedUsersText(snapshot_.users);
+        users_.has_value() && !names.empty()) {
+      losses.push_back(fmt::format("leaves {} without a working password", names));
+    }
+    return losses.empty() ? "" : fmt::format("this {}", fmt::join(losses, ", and "));
+  }
+
+  // Returns for how long a client can still assume that it holds a lock which `begin` has deleted.
+  std::chrono::seconds PlanLockWait(const v1::TenantInfo& before) const {
+    constexpr int64_t kLongestLockSeconds = 300;
+    int64_t seconds = response_.lock_wait_ms() / 1'000;
+    // The leases of a deleted tenant or an interrupted import are gone, so the file's stand in.
+    if (source_.is_backup() && before.state() != v1::TENANT_STATE_SERVING) {
+      for (const etcd_snapshot::Lease& lease : snapshot_.leases) {
+        seconds =
+            std::max(seconds, lease.ttl_seconds > kLongestLockSeconds ? 0 : lease.ttl_seconds);
+      }
+    }
+    if (args_.lock_holders_stopped) {
+      return {};
+    }
+    if (response_.longer_lease_count() > 0) {
+      context_.err << Format(
+          "note: the import does not wait for {} with keys and a time to live "
+          "above five minutes. Restart their holders if those are locks\n",
+          TenantCountText(response_.longer_lease_count(), "lease"));
+    }
+    if (seconds > 0) {
+      context_.err << Format(
+          "The tenant serves again in {} s at the earliest, when the holders of "
+          "its locks have noticed their loss. --lock-holders-stopped skips "
+          "that wait.\n",
+          seconds);
+    }
+    return std::chrono::seconds(seconds);
+  }
 
   // Returns the reason why the file does not fit the tenant, or an empty string.
   std::string FindObstacle(const v1::TenantInfo& tenant) const {
@@ -128,12 +219,6 @@ class TenantImporter {
           "the file has {} leases, but the limit is {}. Raise it with `kvorumctl tenant alter {} "
           "--max-leases COUNT`",
           lease_count(), tenant.limits().max_leases(), args_.name);
-    }
-    for (const auto& [id, count] : keys_by_lease_) {
-      if (count > kMaxKeysOfTenantLease) {
-        return fmt::format("lease {:016x} has {} keys, but at most {} are supported", id, count,
-                           kMaxKeysOfTenantLease);
-      }
     }
     for (const etcd_snapshot::Key& key : snapshot_.keys) {
       if (key.key.size() + key.value.size() > kMaxTenantKeyBytes) {
@@ -161,6 +246,24 @@ class TenantImporter {
           "all keys\n",
           EtcdUsersText(snapshot_.users));
     }
+    if (const std::string names = LockedUsersText(snapshot_.users);
+        users_.has_value() && !names.empty()) {
+      context_.err << Format(
+          "note: the file has no working password for {}. Set those with "
+          "`kvorumctl tenant bind` after the import\n",
+          names);
+    }
+    const auto is_large = [](const etcd_snapshot::Key& key) {
+      return key.key.size() + key.value.size() > kDefaultRequestBytes;
+    };
+    if (const auto large = std::ranges::find_if(snapshot_.keys, is_large);
+        large != snapshot_.keys.end()) {
+      context_.err << Format(
+          "note: clients can write {} again, such as {}, only if "
+          "etcd-max-request-bytes is above its default of 1.5 MiB\n",
+          TenantCountText(std::ranges::count_if(snapshot_.keys, is_large), "key"),
+          ValueText(large->key));
+    }
   }
 
   // Sends the step in `request_`. This and the following functions set `error_` if they fail.
@@ -170,10 +273,17 @@ class TenantImporter {
     if (users_.has_value() && !request_.has_content()) {
       *request_.mutable_users() = *users_;
     }
+    if (restores_settings() && !request_.has_content()) {
+      v1::TenantRecord& saved = *request_.mutable_saved_settings() = source_.saved_settings();
+      saved.set_max_bytes(limits_.max_bytes());
+      saved.set_max_leases(limits_.max_leases());
+    }
+    request_.set_file_stranger_access(source_.stranger_access());
+    request_.set_allow_anonymous(args_.allows_anonymous);
     const auto answer =
         context_.client->ImportTenant(WithTenantOptions(context_, std::exchange(request_, {})));
     if (answer.ok()) {
-      revision_ = answer->revision();
+      response_ = *answer;
     } else {
       error_ = answer.error();
     }
@@ -249,7 +359,8 @@ class TenantImporter {
     return Flush();
   }
 
-  bool SendFinish() {
+  bool SendFinish(std::chrono::steady_clock::time_point not_before) {
+    std::this_thread::sleep_until(not_before);
     request_.mutable_finish()->set_key_count(key_count());
     request_.mutable_finish()->set_lease_count(lease_count());
     return Send();
@@ -265,7 +376,7 @@ class TenantImporter {
       context_.out << JsonLine(
           {{"tenant", args_.name},
            {"file_revision", std::to_string(snapshot_.revision)},
-           {"revision", context_.dry_run ? Json() : Json(CountText(revision_))},
+           {"revision", context_.dry_run ? Json() : Json(CountText(response_.revision()))},
            {"key_count", key_count()},
            {"lease_count", lease_count()},
            {"bytes", total_bytes_},
@@ -282,22 +393,30 @@ class TenantImporter {
                              TenantCountText(users_->users_size(), "user"),
                              TenantCountText(users_->roles_size(), "role"));
     }
+    if (restores_settings()) {
+      context_.out << Format("The tenant has the backup's {} and {}{}.\n",
+                             TenantCountText(source_.saved_settings().bindings_size(), "user"),
+                             TenantCountText(source_.saved_settings().roles_size(), "role"),
+                             recreates_ ? ", its port and its limits" : "");
+    }
     if (!context_.dry_run) {
-      context_.out << Format("The tenant continues at revision {}.\n", revision_);
+      context_.out << Format("The tenant continues at revision {}.\n", response_.revision());
     }
   }
 
   const CommandContext& context_;
   const TenantImportArgs& args_;
-  etcd_snapshot::Snapshot snapshot_;
-  std::map<int64_t, int64_t> keys_by_lease_;
+  const TenantSource& source_;
+  etcd_snapshot::Snapshot& snapshot_;
+  bool recreates_ = false;   // the tenant does not exist
+  v1::TenantLimits limits_;  // of a recreated tenant, which can have held more than its saved ones
   int64_t total_bytes_ = 0;
   int64_t orphan_count_ = 0;
   uint64_t import_id_ = 0;
   std::optional<v1::ImportTenantRequest::Users> users_;
   v1::ImportTenantRequest request_;
   size_t step_bytes_ = 0;
-  int64_t revision_ = 0;
+  v1::ImportTenantResponse response_;  // to the last step
   CallError error_;
 };
 
@@ -311,16 +430,13 @@ ExitCode RunTenantImport(const CommandContext& context, const TenantImportArgs& 
   if (!source.is_backup() && !args.source_tenant.empty()) {
     return context.Refuse("--from-tenant needs a backup, and the file is an etcd snapshot");
   }
-  if (source.is_backup() && args.with_users) {
-    return context.Refuse("--with-users needs an etcd snapshot, and the file is a backup");
-  }
   if (!args.prefix.empty()) {
     source.KeepPrefix(args.prefix);
     if (source.snapshot().keys.empty()) {
       return context.Refuse("no key has the prefix " + ValueText(args.prefix));
     }
   }
-  return TenantImporter(context, args, std::move(source.snapshot())).Run();
+  return TenantImporter(context, args, source).Run();
 }
 
 }  // namespace
@@ -331,7 +447,7 @@ void AddTenantImportCommand(CLI::App& app, CommandContext& context) {
       *AddVerb(*app.get_subcommand("tenant"), context, "import",
                "Load the keys and leases of an etcd snapshot or a backup into a tenant",
                RunTenantImport, args);
-  command.add_option("NAME", args->name, "Specify the tenant, which must exist")->required();
+  command.add_option("NAME", args->name, "Specify the tenant's name")->required();
   command
       .add_option("FILE", args->path,
                   "Read this etcd snapshot, backup, or member/snap/db of a stopped member. It can "
@@ -339,7 +455,8 @@ void AddTenantImportCommand(CLI::App& app, CommandContext& context) {
       ->required();
   command.add_flag("--replace", args->replaces, "Delete the tenant's keys and leases first");
   command.add_flag("--with-users", args->with_users,
-                   "Replace the tenant's users and roles with those of the file");
+                   "Replace the tenant's users and roles with those of the file. With a backup, "
+                   "this also creates a deleted tenant again");
   command
       .add_option("--prefix", args->prefix,
                   "Import only the keys with this prefix, and their leases")
@@ -348,7 +465,10 @@ void AddTenantImportCommand(CLI::App& app, CommandContext& context) {
   command.add_option("--from-tenant", args->source_tenant,
                      "Take this tenant of a backup instead of NAME");
   command.add_flag("--yes", args->is_sure,
-                   "Confirm that --replace deletes keys. A script must pass it");
+                   "Confirm the loss of keys, of a history or of passwords. A script must pass it");
+  command.add_flag("--lock-holders-stopped", args->lock_holders_stopped,
+                   "Confirm that no client holds a lock of the tenant, so that it serves at once");
+  AddAllowAnonymousFlag(command, args->allows_anonymous);
   AddDryRunFlag(command, context);
 }
 

@@ -95,8 +95,9 @@ std::string TenantSource::LoadStream(const CommandContext& context, const std::s
   if (!backup.ok()) {
     return fmt::format("{}: {}", path, std::string(backup.status().message()));
   }
-  is_backup_ = true;
-  Take(backup->tenant_revision, std::move(backup->tenant_content));
+  saved_settings_ = std::move(backup->tenant_settings);
+  stranger_access_ = backup->tenant_stranger_access;
+  Take(saved_settings_->revision(), std::move(backup->tenant_content));
   return "";
 }
 
@@ -106,6 +107,8 @@ std::string TenantSource::ParseSnapshot(const std::string& path, std::string_vie
     return (path == "-" ? "the input" : path) + " " + std::string(snapshot.status().message());
   }
   snapshot_ = *std::move(snapshot);
+  stranger_access_ = snapshot_.is_authentication_on ? v1::TENANT_STRANGER_ACCESS_NONE
+                                                    : v1::TENANT_STRANGER_ACCESS_WRITE;
   return "";
 }
 

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "client/cli/tenant/mapped_file.h"
 #include "client/common/etcd_snapshot/reader.h"
 #include "kvorum/v1/record.pb.h"
+#include "kvorum/v1/tenant.pb.h"
 
 namespace kvorum::client::cli {
 
@@ -33,7 +35,11 @@ class TenantSource {
   void KeepPrefix(std::string_view prefix);
 
   etcd_snapshot::Snapshot& snapshot() { return snapshot_; }
-  bool is_backup() const { return is_backup_; }
+  bool is_backup() const { return saved_settings_.has_value(); }
+  // Returns the tenant's record in the backup. REQUIRES: is_backup().
+  const v1::TenantRecord& saved_settings() const { return *saved_settings_; }
+  // Returns what strangers could do where the loaded file was saved.
+  v1::TenantStrangerAccess stranger_access() const { return stranger_access_; }
 
  private:
   std::string LoadStream(const CommandContext& context, const std::string& path,
@@ -45,7 +51,8 @@ class TenantSource {
   std::string streamed_;
   std::vector<v1::TenantContentRecord> content_;
   etcd_snapshot::Snapshot snapshot_;
-  bool is_backup_ = false;
+  std::optional<v1::TenantRecord> saved_settings_;
+  v1::TenantStrangerAccess stranger_access_ = v1::TENANT_STRANGER_ACCESS_UNSPECIFIED;
 };
 
 }  // namespace kvorum::client::cli

@@ -2,14 +2,18 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
+#include <memory>
 #include <utility>
 
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
+#include "server/commands/tenants/access_guard.h"
 #include "server/commands/tenants/tenant_access.h"
 #include "server/commands/tenants/tenant_credentials.h"
+#include "server/commands/tenants/tenant_ports.h"
 #include "server/commands/tenants/tenant_writes.h"
 #include "server/commands/tenants/tenants_commands.h"
 
@@ -122,6 +126,8 @@ absl::StatusOr<v1::TenantContentRecord> LoadTenantImport(const CommandContext& c
     key.clear_index();
     key.clear_in_history();
   }
+  // The history's times start here, so that an undo can name a time just after the import.
+  record.set_trimmed_time_ms(context.wall_ms);
   record.DiscardUnknownFields();
   return record;
 }
@@ -158,11 +164,70 @@ absl::StatusOr<v1::TenantRecord> FinishTenantImport(const CommandContext& contex
   return record;
 }
 
+// Returns an empty tenant with the limits and the port of a saved one, and without bindings.
+absl::StatusOr<tenants::Tenant> RecreateTenant(const CommandContext& context,
+                                               const ImportStep& request) {
+  const v1::TenantRecord& saved = request.saved_settings();
+  v1::CreateTenantRequest creation;
+  creation.set_name(request.name());
+  creation.mutable_limits()->set_max_bytes(saved.max_bytes());
+  creation.mutable_limits()->set_max_history_bytes(saved.max_history_bytes());
+  creation.mutable_limits()->set_max_leases(saved.max_leases());
+  creation.mutable_limits()->set_keep_history_ms(tenants::KeepHistoryMs(saved));
+  creation.mutable_port()->set_port(tenants::PortText(saved.port()));
+  creation.mutable_port()->set_client_ca(saved.client_ca());
+  creation.mutable_port()->set_requires_certificate(saved.requires_certificate());
+  KVORUM_ASSIGN_OR_RETURN(auto created, Execute(context, creation));
+  v1::TenantRecord& record = *created.records.front().mutable_tenant();
+  // With another base, the jump could end below revisions that the tenant's clients have seen.
+  record.set_base_revision(std::clamp<int64_t>(saved.base_revision(), 0, kMaxImportedRevision));
+  return tenants::Tenant{.settings = std::make_shared<v1::TenantRecord>(std::move(record))};
+}
+
+// Gives `record` the users that the import brings, and checks who can then reach the keys.
+absl::Status SettleImportedAccess(const MetadataImage& image, const ImportStep& request,
+                                  v1::TenantRecord& record) {
+  const v1::TenantRecord before = record;
+  if (request.has_saved_settings()) {
+    KVORUM_RETURN_IF_ERROR(tenants::RestoreUsers(image, request.saved_settings(), record));
+  } else if (request.has_users()) {
+    KVORUM_RETURN_IF_ERROR(tenants::ReplaceUsers(image, request.users(), record));
+  }
+  if (request.has_saved_settings() || request.has_users()) {
+    record.set_change(fmt::format("{}, with {} users", record.change(), record.bindings_size()));
+  }
+  return tenants::CheckNotOpenedByAccident(
+      before, record,
+      {.allows_anonymous = request.allow_anonymous(), .of_file = request.file_stranger_access()});
+}
+
+void DescribeLockWait(const tenants::Keyspace& keyspace, v1::ImportTenantResponse& response) {
+  constexpr int64_t kLongestLockSeconds = 300;  // Kubernetes' events have an hour
+  for (const auto& [id, lease] : keyspace.leases()) {
+    if (lease.keys.empty()) {
+      continue;
+    }
+    if (lease.ttl_seconds > kLongestLockSeconds) {
+      response.set_longer_lease_count(response.longer_lease_count() + 1);
+    } else {
+      response.set_lock_wait_ms(std::max(response.lock_wait_ms(), lease.ttl_seconds * 1'000));
+    }
+  }
+}
+
 }  // namespace
 
 absl::StatusOr<CommandResult<v1::ImportTenantResponse>> Execute(
     const CommandContext& context, const v1::ImportTenantRequest& request) {
-  KVORUM_ASSIGN_OR_RETURN(const tenants::Tenant* tenant, FindTenant(context.image, request.name()));
+  const bool recreates = request.has_begin() && request.has_saved_settings() &&
+                         context.image.tenants().FindByName(request.name()) == nullptr;
+  tenants::Tenant recreated;
+  const tenants::Tenant* tenant = &recreated;
+  if (recreates) {
+    KVORUM_ASSIGN_OR_RETURN(recreated, RecreateTenant(context, request));
+  } else {
+    KVORUM_ASSIGN_OR_RETURN(tenant, FindTenant(context.image, request.name()));
+  }
   if (request.import_id() == 0 || request.step_case() == ImportStep::STEP_NOT_SET) {
     return InvalidRequest("a step of an import needs an import_id, and begin, content or finish");
   }
@@ -170,6 +235,7 @@ absl::StatusOr<CommandResult<v1::ImportTenantResponse>> Execute(
   v1::MetadataRecord& record = result.records.emplace_back();
   if (request.has_begin()) {
     KVORUM_ASSIGN_OR_RETURN(*record.mutable_tenant(), BeginTenantImport(*tenant, request));
+    DescribeLockWait(tenant->keyspace, result.response);
   } else if (tenant->settings->state() != v1::TENANT_STATE_IMPORTING ||
              tenant->settings->import_id() != request.import_id()) {
     return InvalidRequest(
@@ -183,12 +249,10 @@ absl::StatusOr<CommandResult<v1::ImportTenantResponse>> Execute(
                             FinishTenantImport(context, *tenant, request.finish()));
     result.response.set_revision(record.tenant().revision());
   }
-  if (request.has_users() && record.has_tenant()) {
+  if (record.has_tenant()) {
     v1::TenantRecord with_users = record.tenant();
-    KVORUM_RETURN_IF_ERROR(tenants::ReplaceUsers(context.image, request.users(), with_users));
-    if (request.has_finish()) {
-      with_users.set_change(
-          fmt::format("{}, with {} users", with_users.change(), with_users.bindings_size()));
+    KVORUM_RETURN_IF_ERROR(SettleImportedAccess(context.image, request, with_users));
+    if (request.has_finish() || recreates) {
       *record.mutable_tenant() = std::move(with_users);
     }
   }
