@@ -76,7 +76,7 @@ func TestProgramKubernetesGetsADeletedNamespaceBack(t *testing.T) {
 	marking := regexp.MustCompile(`(\d+) +\S+ +User:alice .*\n.* created `).FindStringSubmatch(history)
 	requireEqual(t, "the history has the marking", marking != nil, true)
 	before := ok(strconv.Atoi(marking[1]))(t) - 1
-	t.Log(k.Ctl("tenant", "undo", "kubernetes", "--prefix=/registry/", fmt.Sprint("--revision=", before), "--yes"))
+	t.Log(k.Ctl("tenant", "undo", "kubernetes", "--prefix=/registry/", fmt.Sprint("--revision=", before), "--deleted-values=target", "--yes"))
 	k.expect(original, k.describeShop)
 
 	// The controllers accept the objects, and neither delete nor replace any of them.

@@ -1,4 +1,5 @@
 #include <fmt/format.h>
+#include <re2/re2.h>
 
 #include <cstdint>
 #include <limits>
@@ -12,6 +13,7 @@
 #include "client/cli/tenant/pages.h"
 #include "client/cli/tenant/past_time.h"
 #include "client/cli/tenant/text.h"
+#include "client/record_text.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -26,12 +28,21 @@ struct TenantUndoArgs {
   bool reverts_changed = false;
   bool deletes_new = false;
   bool is_sure = false;
+  std::string pattern;
+  std::string deleted_values;  // "target", "last", or empty if the operator has not chosen
 };
 
 struct TenantUndoPlan {
   int64_t revision = 0;
   std::map<std::string, KeyDifference> differences;  // by key, because prefixes can overlap
 };
+
+// Returns true if a deleted key has two candidate values, and no flag chooses one. With --revert,
+// all keys return to the target, so the deleted ones do too.
+bool IsUndecided(const KeyDifference& difference, const TenantUndoArgs& args) {
+  return difference.was_rewritten() && !difference.has_lease() && args.deleted_values.empty() &&
+         !args.reverts_changed && (difference.earlier_mod_revision() != 0 || !args.deletes_new);
+}
 
 struct UndoStep {
   bool is_taken = false;
@@ -42,8 +53,12 @@ UndoStep UndoStepOf(const KeyDifference& difference, const TenantUndoArgs& args)
   if (difference.has_lease()) {
     return {false, "skip: has or had a lease"};
   }
+  if (difference.was_rewritten() && args.deleted_values == "last") {
+    return {true, "restore the last value"};
+  }
   if (difference.mod_revision() == 0) {
-    return {true, "restore"};
+    const bool existed = difference.earlier_mod_revision() != 0;
+    return {existed, existed ? "restore" : "skip: new and deleted"};
   }
   if (difference.earlier_mod_revision() == 0) {
     return {args.deletes_new, args.deletes_new ? "delete" : "skip: new, see --delete-new"};
@@ -52,17 +67,27 @@ UndoStep UndoStepOf(const KeyDifference& difference, const TenantUndoArgs& args)
 }
 
 Result<TenantUndoPlan> ReadUndoPlan(const CommandContext& context, const TenantUndoArgs& args) {
+  RE2::Options options(RE2::Latin1);  // keys are bytes
+  options.set_log_errors(false);
+  const RE2 pattern(args.pattern, options);
+  if (!pattern.ok()) {
+    return LocalError(grpc::StatusCode::INVALID_ARGUMENT,
+                      Format("--match is not a regular expression: {}", pattern.error()));
+  }
   TenantUndoPlan plan{.revision = args.revision};
   for (const std::string& prefix : args.prefixes) {
     v1::ReadTenantRequest request;
     request.set_name(args.name);
     request.set_content(v1::ReadTenantRequest::CONTENT_DIFFERENCES);
+    request.set_with_rewritten(true);
     request.set_prefix(prefix);
     request.set_revision(plan.revision);
     request.set_time_ms(args.time_ms);
-    const auto last = ReadTenantPages(context, request, [&plan](v1::ReadTenantResponse& page) {
+    const auto last = ReadTenantPages(context, request, [&](v1::ReadTenantResponse& page) {
       for (const KeyDifference& difference : page.differences()) {
-        plan.differences.emplace(difference.key(), difference);
+        if (RE2::PartialMatch(difference.key(), pattern)) {
+          plan.differences.emplace(difference.key(), difference);
+        }
       }
     });
     if (!last.ok()) {
@@ -103,6 +128,16 @@ ExitCode RunTenantUndo(const CommandContext& context, const TenantUndoArgs& args
   if (!plan.ok()) {
     return context.Fail(plan.error());
   }
+  for (const auto& [key, difference] : plan->differences) {
+    if (IsUndecided(difference, args)) {
+      return context.Refuse(
+          Format("the key {} was written after revision {} and then deleted. Add "
+                 "--deleted-values=last to give deleted keys their last values, or "
+                 "--deleted-values=target to give them their state at that revision",
+                 ValueText(key), plan->revision),
+          ExitCode::kConflict);
+    }
+  }
   v1::UndoTenantRequest request;
   request.set_name(args.name);
   request.set_revision(plan->revision);
@@ -114,6 +149,7 @@ ExitCode RunTenantUndo(const CommandContext& context, const TenantUndoArgs& args
       v1::UndoTenantRequest::Key& added = *request.add_keys();
       added.set_key(key);
       added.set_mod_revision(difference.mod_revision());
+      added.set_takes_last_value(difference.was_rewritten() && args.deleted_values == "last");
     }
   }
   if (!context.json() && !plan->differences.empty()) {
@@ -153,6 +189,15 @@ void AddTenantUndoCommand(CLI::App& app, CommandContext& context) {
   command.add_option("--revision", args->revision, "Return to the state after this revision")
       ->check(CLI::Range(int64_t{1}, std::numeric_limits<int64_t>::max()).description(""))
       ->excludes("--to");
+  command
+      .add_option("--match", args->pattern,
+                  "Undo only the keys that contain a match of this RE2 expression")
+      ->type_name("REGEX");
+  command
+      .add_option("--deleted-values", args->deleted_values,
+                  "Choose the value of a key that was written and then deleted: the one at the "
+                  "target, or its last one")
+      ->check(CLI::IsMember({"target", "last"}));
   command.add_flag("--revert", args->reverts_changed,
                    "Also give changed keys their earlier values");
   command.add_flag("--delete-new", args->deletes_new, "Also delete the keys that are newer");

@@ -48,6 +48,12 @@ absl::StatusOr<int64_t> AddReversal(const tenants::Keyspace& keyspace, tenants::
   }
   tenants::RangeReader reader(keyspace, {key.key(), ""}, tenants::Place::After(revision));
   const tenants::KeyVersion* earlier = reader.Next() ? reader.version() : nullptr;
+  if (key.takes_last_value()) {
+    earlier = FindDeletedVersion(keyspace, key.key());
+    if (earlier == nullptr) {
+      return InvalidRequest("only a key whose deletion is in the history can take its last value");
+    }
+  }
   // Such a key stands for a live process, such as the holder of a lock.
   if ((live != nullptr && live->fields().lease != tenants::kNoLease) ||
       (earlier != nullptr && earlier->fields().lease != tenants::kNoLease)) {

@@ -13,6 +13,7 @@
 #include "server/base/status_macros.h"
 #include "server/commands/tenants/tenants_commands.h"
 #include "server/metadata/tenants/range_reader.h"
+#include "server/metadata/tenants/strangers.h"
 #include "server/metadata/tenants/tenant.h"
 
 namespace kvorum {
@@ -37,7 +38,7 @@ void AddLeasePage(const tenants::Keyspace& keyspace, const v1::ReadTenantRequest
 
 // Adds the reader's key if it differs from the present one. Returns the bytes that it has examined.
 size_t AddDifference(const tenants::Keyspace& keyspace, const tenants::RangeReader& reader,
-                     v1::ReadTenantResponse& response) {
+                     bool with_rewritten, v1::ReadTenantResponse& response) {
   if (!reader.next_change().has_value()) {
     return 0;
   }
@@ -46,14 +47,36 @@ size_t AddDifference(const tenants::Keyspace& keyspace, const tenants::RangeRead
   const auto then = earlier == nullptr ? tenants::KeyVersion::Fields() : earlier->fields();
   const auto now = live == nullptr ? tenants::KeyVersion::Fields() : live->fields();
   const bool has_both = earlier != nullptr && live != nullptr;
-  if (has_both ? then.lease != now.lease || earlier->value() != live->value() : earlier != live) {
+  const tenants::KeyVersion* last =
+      with_rewritten ? FindDeletedVersion(keyspace, reader.key()) : nullptr;
+  const bool last_had_lease = last != nullptr && last->fields().lease != tenants::kNoLease;
+  const bool was_rewritten = last != nullptr && !last_had_lease &&
+                             (earlier == nullptr || earlier->value() != last->value());
+  if (was_rewritten ||
+      (has_both ? then.lease != now.lease || earlier->value() != live->value() : earlier != live)) {
     v1::ReadTenantResponse::Difference& difference = *response.add_differences();
     difference.set_key(std::string(reader.key()));
     difference.set_earlier_mod_revision(then.mod_revision.value());
     difference.set_mod_revision(now.mod_revision.value());
-    difference.set_has_lease(then.lease != tenants::kNoLease || now.lease != tenants::kNoLease);
+    difference.set_has_lease(then.lease != tenants::kNoLease || now.lease != tenants::kNoLease ||
+                             last_had_lease);
+    difference.set_was_rewritten(was_rewritten);
   }
-  return reader.key().size() + (has_both ? live->value().size() : 0);
+  const bool has_compared = has_both || (earlier != nullptr && last != nullptr);
+  return reader.key().size() + (has_compared ? earlier->value().size() : 0);
+}
+
+// SCRAM keys stay in the cluster, because etcd cannot use them.
+void AddUsersForExport(const v1::TenantRecord& settings, v1::ReadTenantResponse& response) {
+  response.set_stranger_access(tenants::StrangerAccessOf(settings));
+  *response.mutable_users()->mutable_roles() = settings.roles();
+  for (const v1::TenantBinding& binding : settings.bindings()) {
+    v1::TenantBinding& user = *response.mutable_users()->add_users() = binding;
+    if (binding.has_password()) {
+      user.clear_password();
+      user.mutable_password()->set_bcrypt(binding.password().bcrypt());
+    }
+  }
 }
 
 // Adds the reader's key if the request asks for it. Returns the bytes that this has added.
@@ -84,7 +107,7 @@ void AddKeyPage(const tenants::Keyspace& keyspace, const v1::ReadTenantRequest& 
                               after < prefix ? std::string_view() : after);
   for (size_t bytes = 0; reader.Next() && reader.key().starts_with(prefix);) {
     bytes += request.content() == v1::ReadTenantRequest::CONTENT_DIFFERENCES
-                 ? AddDifference(keyspace, reader, response)
+                 ? AddDifference(keyspace, reader, request.with_rewritten(), response)
                  : AddReadKey(reader, request.content(), response);
     if (bytes >= kTenantPageBytes || reader.steps() >= kTenantPageWork) {
       response.set_has_more(true);
@@ -126,6 +149,17 @@ absl::StatusOr<const tenants::Tenant*> FindCompleteTenant(const MetadataImage& i
   return tenant;
 }
 
+const tenants::KeyVersion* FindDeletedVersion(const tenants::Keyspace& keyspace,
+                                              std::string_view key) {
+  if (keyspace.keys().Contains(key)) {
+    return nullptr;
+  }
+  // Every deletion has a landmark.
+  const auto* last =
+      keyspace.landmarks().FindLast([key](const auto& landmark) { return landmark.first <= key; });
+  return last != nullptr && last->key.first == key ? &last->value : nullptr;
+}
+
 absl::Status CheckRetained(const tenants::Tenant& tenant, tenants::Revision revision) {
   const tenants::Keyspace& keyspace = tenant.keyspace;
   if (revision > keyspace.revision()) {
@@ -154,6 +188,9 @@ absl::StatusOr<v1::ReadTenantResponse> Query(const QueryContext& context,
   KVORUM_ASSIGN_OR_RETURN(const tenants::Revision revision, ChooseReadRevision(keyspace, request));
   KVORUM_RETURN_IF_ERROR(CheckRetained(*tenant, revision));
   response.set_revision(revision.value());
+  if (request.with_users()) {
+    AddUsersForExport(*tenant->settings, response);
+  }
   if (request.content() == v1::ReadTenantRequest::CONTENT_LEASES) {
     AddLeasePage(keyspace, request, response);
   } else {

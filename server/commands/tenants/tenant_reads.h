@@ -6,7 +6,7 @@
 #include "absl/status/statusor.h"
 #include "kvorum/v1/tenant.pb.h"
 #include "server/commands/common/command.h"
-#include "server/metadata/tenants/key_version.h"
+#include "server/metadata/tenants/keyspace.h"
 
 // An operator's reads of a tenant's keys. They run on the node loop, so each page is bounded.
 namespace kvorum {
@@ -20,6 +20,10 @@ absl::StatusOr<const tenants::Tenant*> FindCompleteTenant(const MetadataImage& i
 
 // Returns OK if the history has the state after `revision`, even if clients have compacted it.
 absl::Status CheckRetained(const tenants::Tenant& tenant, tenants::Revision revision);
+
+// Returns the last version of a key that was deleted within the history, or null.
+const tenants::KeyVersion* FindDeletedVersion(const tenants::Keyspace& keyspace,
+                                              std::string_view key);
 
 // This needs nothing beyond the rule of its method.
 inline void AppendPermissions(const v1::ReadTenantRequest&, RequiredPermissions&) {}
