@@ -146,7 +146,7 @@ func TestOneTenantReturnsFromALargeBackup(t *testing.T) {
 	stop := keepTenantBusy(t, c)
 	for _, args := range [][]string{
 		{"tenant", "import", "small", backup, "--replace", "--yes"},
-		{"tenant", "export", "small", export, "--from-backup", backup},
+		{"tenant", "export", "small", export, "--from-backup", backup, "--allow-anonymous"},
 	} {
 		peak := peakMiB(t, c.CtlCommand(args...))
 		if t.Logf("tenant %s took %d MiB", args[1], peak); peak >= limitMiB {

@@ -81,18 +81,19 @@ def start_etcd(box: Sandbox, data_dir: str, peer: str) -> str:
                      f"--initial-cluster=one={peer}", f"--listen-peer-urls={peer}",
                      f"--initial-advertise-peer-urls={peer}",
                      f"--listen-client-urls=http://{address}", f"--advertise-client-urls=http://{address}")
-    wait_for(lambda: try_run(TOOLS / "etcdctl", "--endpoints", address, "endpoint", "health").returncode == 0, etcd)
+    status = TOOLS / "etcdctl", "--endpoints", address, "auth", "status", "--user=root:other"
+    wait_for(lambda: try_run(*status).returncode == 0, etcd)
     return address
 
 
 def follow_runbooks() -> None:
-    check, move_in, save, restore = blocks_of(RUNBOOKS)
+    check, move_in, save, restore, set_password = blocks_of(RUNBOOKS)
     with Sandbox() as box:
         terminal, kvorum = start_dev_cluster(box, free_port(box))
         terminal.paste("kvorumctl tenant delete dev")
         source = start_etcd(box, "source", f"http://{box.free_address()}")
         peer = f"http://{box.free_address()}"
-        terminal.paste(f"echo secret >app.password; ETCD={source} KVORUM={kvorum}"
+        terminal.paste(f"echo secret >app.password; echo other >root.password; ETCD={source}"
                        f" NAME=one PEER={peer} MEMBERS=one={peer} DATA_DIR=restored")
         etcdctl(source, "put", "color", "red")
         terminal.paste(*check)
@@ -106,7 +107,11 @@ def follow_runbooks() -> None:
         terminal.paste(*save)
         assert try_run(TOOLS / "etcdctl", "--endpoints", kvorum, "--user=app:secret", "put", "a", "b").returncode != 0
         terminal.paste(*restore)
-        assert read_keys(start_etcd(box, "restored", peer)) == moved
+        restored = start_etcd(box, "restored", peer)
+        assert "user name is empty" in try_run(TOOLS / "etcdctl", "--endpoints", restored, "get", "color").stderr
+        terminal.paste(f"ETCD={restored}")
+        terminal.paste(*set_password)
+        assert read_keys(restored, "--user=app:secret") == moved
         terminal.paste(re.findall("`(kvorumctl tenant delete.*?)`", RUNBOOKS)[0])
 
 

@@ -1,5 +1,8 @@
+#include <crypt.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -8,12 +11,15 @@
 #include <utility>
 #include <vector>
 
+#include "client/cli/input.h"
 #include "client/cli/json.h"
 #include "client/cli/standard_output.h"
+#include "client/cli/tenant/etcd_users.h"
 #include "client/cli/tenant/pages.h"
 #include "client/cli/tenant/past_time.h"
 #include "client/cli/tenant/tenant_source.h"
 #include "client/cli/tenant/text.h"
+#include "client/common/etcd_snapshot/tenant_users.h"
 #include "client/common/etcd_snapshot/writer.h"
 #include "client/common/file/atomic_file.h"
 
@@ -26,11 +32,69 @@ struct TenantExportArgs {
   std::string backup;
   std::string prefix;
   int64_t time_ms = 0;
+  std::string root_password_file;
+  bool allows_anonymous = false;
 };
+
+// The tenant's users, and whether they protect its keys.
+struct ExportedAccess {
+  v1::TenantStrangerAccess of_strangers = v1::TENANT_STRANGER_ACCESS_UNSPECIFIED;
+  v1::ImportTenantRequest::Users users;
+};
+
+// Returns the bcrypt hash of the password in the file, with etcd's default cost.
+Reading<std::string> HashRootPassword(const std::string& path) {
+  constexpr int kCost = 10;
+  constexpr size_t kMaxBytes = 72;
+  const Reading<std::string> password = ReadFirstLine(path);
+  if (!password.value) {
+    return password;
+  }
+  if (password.value->size() > kMaxBytes || password.value->contains('\0')) {
+    return {std::nullopt, "etcd's passwords have at most 72 bytes, and no zero byte"};
+  }
+  std::array<char, CRYPT_GENSALT_OUTPUT_SIZE> salt{};
+  const auto scratch = std::make_unique<crypt_data>();
+  const char* hash =
+      crypt_gensalt_rn("$2b$", kCost, nullptr, 0, salt.data(), salt.size()) == nullptr
+          ? nullptr
+          : crypt_rn(password.value->c_str(), salt.data(), scratch.get(), sizeof(crypt_data));
+  if (hash == nullptr) {
+    return {std::nullopt, "cannot hash the password with bcrypt"};
+  }
+  return {hash, ""};
+}
+
+// Returns the file's users and roles, or nullopt if it needs no login. They borrow the arguments.
+std::optional<etcd_snapshot::Accounts> ChooseAccounts(const TenantExportArgs& args,
+                                                      const ExportedAccess& access,
+                                                      const std::string& root_hash) {
+  if (args.allows_anonymous ||
+      (access.of_strangers == v1::TENANT_STRANGER_ACCESS_WRITE && root_hash.empty())) {
+    return std::nullopt;
+  }
+  etcd_snapshot::Accounts accounts =
+      etcd_snapshot::AccountsOf(access.users.users(), access.users.roles());
+  if (!root_hash.empty()) {
+    const auto root = std::ranges::find(accounts.users, "root", &etcd_snapshot::User::name);
+    root->password = root_hash;
+    root->has_no_password = false;
+  }
+  return accounts;
+}
+
+void NoteLockedUsers(const CommandContext& context, const etcd_snapshot::Accounts& accounts) {
+  if (const std::string names = LockedUsersText(accounts.users); !names.empty()) {
+    context.err << Format(
+        "note: the file has authentication on, and etcd cannot use the passwords of {}. Root sets "
+        "them there with `etcdctl user passwd`, and gets its own from --root-password-file\n",
+        names);
+  }
+}
 
 // Reads the keys at one revision, and then the leases.
 std::optional<CallError> DownloadTenant(const CommandContext& context, const TenantExportArgs& args,
-                                        TenantSource& source) {
+                                        TenantSource& source, ExportedAccess& access) {
   std::vector<v1::TenantContentRecord> content;
   const auto keep = [&content](v1::ReadTenantResponse& page) {
     v1::TenantContentRecord& part = content.emplace_back();
@@ -48,8 +112,18 @@ std::optional<CallError> DownloadTenant(const CommandContext& context, const Ten
   }
   request.set_content(v1::ReadTenantRequest::CONTENT_LEASES);
   request.set_revision(keys->revision());
-  if (const auto leases = ReadTenantPages(context, request, keep); !leases.ok()) {
+  request.set_with_users(true);
+  const auto keep_with_users = [&](v1::ReadTenantResponse& page) {
+    access = {page.stranger_access(), page.users()};
+    keep(page);
+  };
+  if (const auto leases = ReadTenantPages(context, request, keep_with_users); !leases.ok()) {
     return leases.error();
+  }
+  if (access.of_strangers == v1::TENANT_STRANGER_ACCESS_UNSPECIFIED && !args.allows_anonymous) {
+    return LocalError(grpc::StatusCode::FAILED_PRECONDITION,
+                      "the leader is too old to export users, so the file would need no login. "
+                      "Upgrade all controllers, use --from-backup, or add --allow-anonymous");
   }
   source.Take(keys->revision(), std::move(content));
   return std::nullopt;
@@ -74,10 +148,14 @@ void SettleEndedLeases(bool is_past, etcd_snapshot::Snapshot& snapshot) {
 }
 
 // Writes to `out` if `file` is null.
-absl::Status WriteEtcdSnapshot(const etcd_snapshot::Snapshot& snapshot, AtomicFile* file,
-                               std::ostream& out) {
+absl::Status WriteEtcdSnapshot(const etcd_snapshot::Snapshot& snapshot,
+                               const std::optional<etcd_snapshot::Accounts>& accounts,
+                               AtomicFile* file, std::ostream& out) {
   constexpr size_t kChunkBytes = size_t{1} << 20;
   etcd_snapshot::Writer writer(snapshot.revision);
+  if (accounts.has_value()) {
+    writer.EnableAuthentication(*accounts);
+  }
   for (const etcd_snapshot::Lease& lease : snapshot.leases) {
     writer.Add(lease);
   }
@@ -125,9 +203,16 @@ ExitCode RunTenantExport(const CommandContext& context, const TenantExportArgs& 
   if (is_printed ? ::isatty(STDOUT_FILENO) != 0 : (*file)->is_terminal()) {
     return context.Refuse("the output is a terminal. Name a file or redirect the output");
   }
+  const Reading<std::string> root_hash = args.root_password_file.empty()
+                                             ? Reading<std::string>{"", ""}
+                                             : HashRootPassword(args.root_password_file);
+  if (!root_hash.value) {
+    return context.Refuse(root_hash.why);
+  }
   TenantSource source;
+  ExportedAccess access;
   if (args.backup.empty()) {
-    if (const std::optional<CallError> error = DownloadTenant(context, args, source)) {
+    if (const std::optional<CallError> error = DownloadTenant(context, args, source, access)) {
       return context.Fail(*error);
     }
     SettleEndedLeases(/*is_past=*/args.time_ms != 0, source.snapshot());
@@ -135,11 +220,20 @@ ExitCode RunTenantExport(const CommandContext& context, const TenantExportArgs& 
              !problem.empty() || !source.is_backup()) {
     return context.Refuse(problem.empty() ? args.backup + " is an etcd snapshot, not a backup"
                                           : problem);
+  } else {
+    access.of_strangers = source.stranger_access();
+    *access.users.mutable_users() = source.saved_settings().bindings();
+    *access.users.mutable_roles() = source.saved_settings().roles();
   }
   if (!args.prefix.empty() || args.time_ms != 0) {
     source.KeepPrefix(args.prefix);
   }
-  if (const absl::Status status = WriteEtcdSnapshot(source.snapshot(), file->get(), context.out);
+  const auto accounts = ChooseAccounts(args, access, *root_hash.value);
+  if (accounts.has_value()) {
+    NoteLockedUsers(context, *accounts);
+  }
+  if (const absl::Status status =
+          WriteEtcdSnapshot(source.snapshot(), accounts, file->get(), context.out);
       !status.ok()) {
     return context.Refuse(std::string(status.message()), ExitCode::kFailed);
   }
@@ -152,7 +246,7 @@ ExitCode RunTenantExport(const CommandContext& context, const TenantExportArgs& 
 void AddTenantExportCommand(CLI::App& app, CommandContext& context) {
   const auto args = std::make_shared<TenantExportArgs>();
   CLI::App& command = *app.get_subcommand("tenant")->add_subcommand(
-      "export", "Save a tenant's keys and leases as an etcd snapshot");
+      "export", "Save a tenant's keys, leases and users as an etcd snapshot");
   command.add_option("NAME", args->name, "Specify the tenant's name")->required();
   command.add_option("FILE", args->path, "Write to this file, or - for standard output")
       ->required();
@@ -164,6 +258,14 @@ void AddTenantExportCommand(CLI::App& app, CommandContext& context) {
       ->type_name("FILE");
   AddPastTimeOption(command, "--at", args->time_ms, "Export the state of this age or time")
       ->excludes("--from-backup");
+  command
+      .add_option("--root-password-file", args->root_password_file,
+                  "Turn authentication on in the file, and give root the password in this file")
+      ->type_name("FILE");
+  command
+      .add_flag("--allow-anonymous", args->allows_anonymous,
+                "Write a file without users, which etcd serves to every client")
+      ->excludes("--root-password-file");
   command.callback([&context, args] {
     context.is_offline = !args->backup.empty();
     context.action = [&context, args] { return RunTenantExport(context, *args); };

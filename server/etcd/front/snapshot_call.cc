@@ -2,9 +2,11 @@
 #include <string>
 #include <utility>
 
+#include "client/common/etcd_snapshot/tenant_users.h"
 #include "client/common/etcd_snapshot/writer.h"
 #include "server/etcd/api/errors.h"
 #include "server/etcd/front/calls.h"
+#include "server/metadata/tenants/strangers.h"
 #include "server/metadata/tenants/work.h"
 
 namespace kvorum::etcd {
@@ -62,11 +64,31 @@ class SnapshotCall final : public FrontCall {
       next_key_ = content_.keys().begin();
       next_lease_ = content_.leases().begin();
       writer_ = std::make_unique<etcd_snapshot::Writer>(content_.revision().value());
+      if (tenants::StrangerAccessOf(*tenant().settings) != v1::TENANT_STRANGER_ACCESS_WRITE) {
+        EnableAuthentication();
+      }
       Schedule();
     });
     ClearDeadline();
     give_up_at_ = context().host.ReadClock().now + kCallTimeout;
     return absl::OkStatus();
+  }
+
+  // Only root may see the other users. Any other caller becomes root of the copy that it holds.
+  void EnableAuthentication() {
+    const v1::TenantRecord& settings = *tenant().settings;
+    if (user().is_root && tenant().users->is_authentication_on()) {
+      writer_->EnableAuthentication(
+          etcd_snapshot::AccountsOf(settings.bindings(), settings.roles()));
+      return;
+    }
+    google::protobuf::RepeatedPtrField<v1::TenantBinding> users;
+    v1::TenantBinding& caller = *users.Add() = *user().binding;
+    caller.set_principal(grant().shown_name());
+    caller.set_only_roles(true);
+    caller.clear_roles();
+    caller.add_roles(std::string(tenants::kRootRole));
+    writer_->EnableAuthentication(etcd_snapshot::AccountsOf(users, {}));
   }
 
   void OnEnded() override { place_.Release(); }
