@@ -219,6 +219,6 @@ CLI::App* AddVerb(CLI::App& noun, CommandContext& context, const std::string& na
 inline constexpr int kDefaultListLimit = 10'000;
 inline constexpr int kMaxListLimit = 1'000'000;
 
-inline constexpr int kMaxEntryValueSize = 1'000'000;  // from metadata.version 10
+inline constexpr int kMaxEntryValueSize = 1'000'000;
 
 }  // namespace kvorum::client::cli

@@ -107,9 +107,9 @@ kvorumctl snapshot make --endpoints c1:7400,c2:7400,c3:7400
 # Show the current and supported levels
 kvorumctl feature list
 # Enable a new metadata level after upgrading all controllers
-kvorumctl feature upgrade metadata.version=7
-# Check whether the cluster can return to an earlier level
-kvorumctl feature downgrade metadata.version=5 --dry-run
+kvorumctl feature upgrade metadata.version=12
+# Check whether a feature can return to a lower level
+kvorumctl feature downgrade eligible.leader.replicas.version=0 --dry-run
 
 # Prepare a cluster for Kafka 4.1 brokers
 kvorumctl kafka enable --release 4.1 --min-insync-replicas 2

@@ -43,8 +43,8 @@ absl::Status CheckPeerLevel(const raft::PeerAddress& address, const MetaProperti
       return RefusalError(
           RefusalCause::kOldLevel,
           fmt::format("node {0} runs this cluster with an earlier release at {1} {2}, and this "
-                      "release needs {3}. Upgrade all controllers to 0.6.0 and run `kvorumctl "
-                      "feature upgrade {1}={3}`, or stop them all and then start them with this "
+                      "release needs {3}. Run `kvorumctl feature upgrade {1}={3}` while all "
+                      "controllers run 0.7.0, or stop them all and then start them with this "
                       "release",
                       node->self().node_id(), kMetadataVersionFeature, feature.finalized_level(),
                       kMinMetadataLevel));
@@ -80,8 +80,10 @@ absl::Status CheckPeerLevels(const ServerConfig& config, const OfflineReplica& r
 
 absl::Status CheckStoredLevel(const ServerConfig& config, const rpc::Security& security) {
   // This file spares later starts a second read of the log. It is deleted together with the log.
+  // Its name has the level, because earlier releases have checked for a lower one.
+  const std::string checked_name = fmt::format("level-{}-checked", kMinMetadataLevel);
   const std::string log_directory = LogDirectory(config.data_dir);
-  const std::string checked = log_directory + "/level-checked";
+  const std::string checked = log_directory + "/" + checked_name;
   if (ReadSmallFile(checked, /*max_bytes=*/0).ok()) {
     return absl::OkStatus();
   }

@@ -503,7 +503,7 @@ constexpr auto kSettings = std::to_array<Setting>({
         0, kDayMs),
     SwitchSetting<&C::accept_upgrade_changes>(
         "accept-upgrade-changes",
-        "Raise a metadata level below 10 even if that changes the meaning of stored metadata"),
+        "Raise a metadata level below 12 even if that changes the meaning of stored metadata"),
     MillisSetting<&C::request_timeout>(
         "request-timeout-ms", "Use this deadline for a write if the caller sets none", 10, kDayMs),
     NumberSetting<&C::request_id_max_count>(

@@ -64,6 +64,7 @@ void MetadataDelta::FollowMinInsync(const Record& record, const std::string* val
 void MetadataDelta::ReplayFeatureLevel(const v1::FeatureLevelRecord& record, Offset offset) {
   constexpr int32_t kRequestOwnersLevel = 6;
   constexpr int32_t kAclRangesLevel = 6;
+  constexpr int32_t kStoreLevel = 10;
   const bool had_stats = Get<FeaturesImage>().metadata_level() >= kStoreLevel;
   ReplayInItsDomain(record, offset);
   if (had_stats && Get<FeaturesImage>().metadata_level() < kStoreLevel) {

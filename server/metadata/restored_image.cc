@@ -194,8 +194,7 @@ Duration LongestSessionTtl(const MetadataImage& image) {
 
 std::optional<v1::MetadataRecord> RaiseLongestTtl(const MetadataImage& image, uint64_t generation,
                                                   int64_t ttl_ms) {
-  if (image.features().metadata_level() < kTenantIsolationLevel ||
-      ttl_ms <= image.sessions().longest_ttl_ms()) {
+  if (ttl_ms <= image.sessions().longest_ttl_ms()) {
     return std::nullopt;
   }
   v1::MetadataRecord record;

@@ -82,9 +82,6 @@ std::map<int32_t, int> StoredSuspects(const MetadataImage& image, const Topic& t
 std::optional<v1::MetadataRecord> UpdateSuspects(const MetadataImage& image, const Topic& topic,
                                                  const std::map<int32_t, int>& suspects) {
   constexpr size_t kMaxSuspects = kMaxConfigValueBytes / sizeof("9999:6");
-  if (image.features().metadata_level() < kTenantIsolationLevel) {
-    return std::nullopt;
-  }
   std::vector<std::string> items;
   for (auto next = suspects.begin(); next != suspects.end() && items.size() < kMaxSuspects;
        ++next) {

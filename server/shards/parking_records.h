@@ -19,8 +19,7 @@ std::vector<v1::MetadataRecord> UpdateParking(const MetadataImage& image, const 
 // Returns the crash counts in the config suspect.partitions, by partition.
 std::map<int32_t, int> StoredSuspects(const MetadataImage& image, const Topic& topic);
 
-// Returns the change of that config to `suspects`, or nullopt if it needs none or the metadata
-// level cannot store it.
+// Returns the change of that config to `suspects`, or nullopt if it needs none.
 std::optional<v1::MetadataRecord> UpdateSuspects(const MetadataImage& image, const Topic& topic,
                                                  const std::map<int32_t, int>& suspects);
 

@@ -150,8 +150,6 @@ enum class Mark : size_t {
   kRangeUnchanged,
   kEntryExpired,
   kBrokerRemoved,
-  kMetadataLevelRaised,
-  kMetadataLevelLowered,
   kFeatureRaised,
   kFeatureLowered,
   kLeaderElected,

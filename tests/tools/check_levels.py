@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that only replay and the automatic raise know the metadata levels below 10.
+"""Checks that only replay and the automatic raise know the metadata levels below 12.
 
 It rejects a named level with a lower value, a comparison of the metadata level with a lower number, and a comparison
 with the lowest written level, which could only select the rules of a lower one. It lists every breach and exits with 1.
@@ -11,14 +11,14 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
-# These replay the lower levels, or raise them. kvorumctl warns when it raises the level of an earlier release.
-ALLOWED = {"metadata_delta.cc", "level_raise.h", "level_raise.cc", "level_check.cc", "feature.cc"}
+# These replay the lower levels, or raise them.
+ALLOWED = {"metadata_delta.cc", "level_raise.h", "level_raise.cc", "level_check.cc"}
 
 LEVEL = r"\bmetadata_level(?:\(\))?"
-OLD = r"(?:[1-9]|10|k(?:First|Store|MinMetadata)Level)\b"
+OLD = r"(?:[1-9]|1[0-2]|k(?:First|TenantIsolation|MinMetadata)Level)\b"
 COMPARISON = re.compile(rf"{LEVEL}\s*(?:[<>]=?|[=!]=)\s*{OLD}|\b{OLD}\s*(?:[<>]=?|[=!]=)\s*[\w.()>-]*{LEVEL}"
-                        r"|(?:[<>]=?|[=!]=)\s*k(?:First|Store|MinMetadata)Level\b")
-OLD_CONSTANT = re.compile(r"\bk(?!(?:First|Kraft|Security)Level\b)\w+Level\s*=\s*[1-9]\b")
+                        r"|(?:[<>]=?|[=!]=)\s*k(?:First|TenantIsolation|MinMetadata)Level\b")
+OLD_CONSTANT = re.compile(r"\bk(?!(?:First|Kraft|Security)Level\b)\w+Level\s*=\s*(?:[1-9]|1[01])\b")
 
 
 def find_breaches(code: str) -> list[str]:
@@ -28,9 +28,9 @@ def find_breaches(code: str) -> list[str]:
 
 def main() -> int:
     for bad in ("image.features().metadata_level() < 9", "7 <= image.features().metadata_level()",
-                "level >= kStoreLevel", "constexpr int32_t kClaimsLevel = 8;"):
+                "level >= kTenantIsolationLevel", "constexpr int32_t kClaimsLevel = 8;"):
         assert find_breaches(bad), f"the check misses `{bad}`"
-    breaches = [f"{path.relative_to(ROOT)}: `{breach}` depends on a metadata level below 10"
+    breaches = [f"{path.relative_to(ROOT)}: `{breach}` depends on a metadata level below 12"
                 for top in ("server", "client/cli", "client/cpp") for path in sorted((ROOT / top).rglob("*"))
                 if path.suffix in (".h", ".cc") and path.name not in ALLOWED
                 for breach in find_breaches(path.read_text())]

@@ -19,7 +19,6 @@ struct FeatureArgs {
   std::vector<std::string> levels;  // NAME=LEVEL
   bool is_unsafe = false;
   bool is_sure = false;
-  bool accepts_acl_ranges = false;
 };
 
 bool ParseLevel(const std::string& text, std::string& name, int32_t& level) {
@@ -40,12 +39,9 @@ std::string ValidateLevel(const std::string& text) {
 // Warns if the request makes a Kafka cluster follow a feature that is off.
 void NoteEndOfElr(const CommandContext& context, const v1::DescribeFeaturesResponse& before,
                   const v1::UpdateFeaturesRequest& request) {
-  constexpr int32_t kFollowsFeatureLevel = 7;
   std::map<std::string, int32_t> levels;
   const auto tracks_elr = [&] {
-    return levels["kafka.metadata.version"] == 0 ||
-           levels["metadata.version"] < kFollowsFeatureLevel ||
-           levels["eligible.leader.replicas.version"] > 0;
+    return levels["kafka.metadata.version"] == 0 || levels["eligible.leader.replicas.version"] > 0;
   };
   for (const v1::FeatureInfo& feature : before.features()) {
     levels[feature.name()] = feature.finalized_level();
@@ -74,7 +70,6 @@ ExitCode Update(const CommandContext& context, const FeatureArgs& args,
     item.set_level(level);
     item.set_upgrade_type(type);
   }
-  request.set_accept_acl_ranges(args.accepts_acl_ranges);
   std::set<std::string> unchanged;
   if (const auto before = context.client->DescribeFeatures({}); before.ok()) {
     NoteEndOfElr(context, *before, request);
@@ -143,8 +138,6 @@ void AddFeatureCommands(CLI::App& app, CommandContext& context) {
   CLI::App* upgrade = AddVerb(*feature, context, "upgrade", "Raise feature levels", Upgrade, args);
   CLI::App* downgrade =
       AddVerb(*feature, context, "downgrade", "Lower feature levels", Downgrade, args);
-  upgrade->add_flag("--accept-acl-ranges", args->accepts_acl_ranges,
-                    "Let stored ACLs with a CIDR range take effect at metadata.version 6");
   downgrade->add_flag("--unsafe", args->is_unsafe, "Allow a downgrade that can lose metadata");
   downgrade->add_flag("--yes", args->is_sure, "Skip the confirmation");
   for (CLI::App* command : {upgrade, downgrade}) {

@@ -7,8 +7,6 @@
 namespace kvorum::client::cli {
 namespace {
 
-constexpr int32_t kLevelOfChangeableLimits = 10;
-
 // Takes the limits that `source` sets.
 template <typename Source>
 void OverrideLimits(const Source& source, ImportLimits& limits) {
@@ -20,18 +18,7 @@ void OverrideLimits(const Source& source, ImportLimits& limits) {
 
 Result<ImportLimits> FindImportLimits(const CommandContext& context,
                                       const std::string& name_space) {
-  const Result<v1::DescribeFeaturesResponse> features = context.client->DescribeFeatures({});
-  if (!features.ok()) {
-    return features.error();
-  }
   ImportLimits limits;
-  if (std::ranges::none_of(features->features(), [](const v1::FeatureInfo& feature) {
-        return feature.name() == "metadata.version" &&
-               feature.finalized_level() >= kLevelOfChangeableLimits;
-      })) {
-    return limits;
-  }
-  limits.max_value_bytes = kMaxEntryValueSize;
   const Result<v1::ListEntryNamespacesResponse> listed = ListNamespaces(context, kMaxListLimit);
   if (!listed.ok()) {
     return listed.error();

@@ -13,8 +13,8 @@ namespace kvorum::client::cli {
 struct ImportLimits {
   static constexpr int64_t kUnknown = std::numeric_limits<int64_t>::max();
 
-  // The initial values are the fixed limits below metadata.version 10.
-  int64_t max_value_bytes = int64_t{64} << 10;
+  int64_t max_value_bytes = kMaxEntryValueSize;
+  // The initial values are the controllers' defaults for a namespace.
   int64_t max_entries = 100'000;
   int64_t max_bytes = int64_t{64} << 20;
   // The growth that the limits of the whole store allow.

@@ -184,12 +184,10 @@ absl::Status ValidateEntry(std::string_view name_space, std::string_view key,
   KVORUM_RETURN_IF_ERROR(ValidateNamespace(name_space));
   KVORUM_RETURN_IF_ERROR(ValidateKey(key));
   if (value.size() > max_value_bytes) {
-    return MakeError(ErrorReason::VALUE_TOO_LARGE,
-                     fmt::format("value of key '{}' is {} bytes long; the limit is {}{}", key,
-                                 value.size(), max_value_bytes,
-                                 max_value_bytes == kMaxSmallValueBytes
-                                     ? " for locks, and below metadata.version 10"
-                                     : ""));
+    return MakeError(
+        ErrorReason::VALUE_TOO_LARGE,
+        fmt::format("value of key '{}' is {} bytes long; the limit is {}{}", key, value.size(),
+                    max_value_bytes, max_value_bytes == kMaxSmallValueBytes ? " for locks" : ""));
   }
   return absl::OkStatus();
 }

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "server/commands/acls/acl_ranges.h"
+#include "server/commands/features/features_commands.h"
 #include "server/commands/partitions/election_rules.h"
 #include "server/commands/partitions/rule_changes.h"
 
@@ -21,6 +22,16 @@ constexpr int32_t kServesTopicsLevel = 9;
 bool AllowsAllOnTopic(const AclKey& key) {
   return key.type == v1::ACL_RESOURCE_TYPE_TOPIC && key.operation == v1::ACL_OPERATION_ALL &&
          key.permission == v1::ACL_PERMISSION_ALLOW;
+}
+
+std::vector<BrokerId> FindOutdatedBrokers(const MetadataImage& image) {
+  std::vector<BrokerId> ids;
+  for (const auto& [id, broker] : image.brokers().brokers) {
+    if (!ExplainOutdatedBroker(*broker, kMinMetadataLevel).empty()) {
+      ids.push_back(id);
+    }
+  }
+  return ids;
 }
 
 }  // namespace
@@ -43,6 +54,12 @@ absl::Status CheckRaiseKeepsMeaning(const MetadataImage& image) {
       cases.push_back("These ACLs would also allow serving the partitions of their topics: " +
                       acls);
     }
+  }
+  if (const std::vector<BrokerId> ids = FindOutdatedBrokers(image); !ids.empty()) {
+    cases.push_back(fmt::format(
+        "These brokers have declared a lower maximum level, and would be fenced until they are "
+        "upgraded: {}",
+        fmt::join(ids, ", ")));
   }
   if (cases.empty()) {
     return absl::OkStatus();

@@ -16,7 +16,7 @@ inline bool NeedsLevelRaise(const MetadataImage& image) {
 }
 
 // Returns FailedPrecondition, with each case and the setting that accepts them, if the raise would
-// change the meaning of stored metadata.
+// change the meaning of stored metadata or fence a broker.
 absl::Status CheckRaiseKeepsMeaning(const MetadataImage& image);
 
 // Returns FailedPrecondition if a voter has reported that it cannot read the raised level. A voter

@@ -33,9 +33,7 @@ v1::MetadataRecord NextGrantRecord(const CommandContext& context, int64_t ttl_ms
   v1::LockNumberRecord& grant = *record.mutable_lock_number();
   grant.set_lock_number(NextLockNumber(context));
   grant.set_generation(context.generation);
-  if (context.image.features().metadata_level() >= kTenantIsolationLevel) {
-    grant.set_longest_ttl_ms(std::max(ttl_ms, context.image.sessions().longest_ttl_ms()));
-  }
+  grant.set_longest_ttl_ms(std::max(ttl_ms, context.image.sessions().longest_ttl_ms()));
   return record;
 }
 

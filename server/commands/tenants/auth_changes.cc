@@ -275,8 +275,7 @@ bool AddsUserData(const v1::TenantAuthChange& change) {
 
 WriteDecision DecideAuthChange(const MetadataImage& image, const Tenant& tenant,
                                const WriteRules& rules, const v1::TenantWrite& write) {
-  if (image.features().metadata_level() < kTenantIsolationLevel ||
-      image.tenants().PortOf(*tenant.settings) == kSharedPort) {
+  if (image.tenants().PortOf(*tenant.settings) == kSharedPort) {
     return {v1::TENANT_ERROR_SHARED_PORT};
   }
   v1::TenantRecord record = tenant.ToRecord();

@@ -274,11 +274,11 @@ absl::Status RestoreUsers(const MetadataImage& image, const v1::TenantRecord& sa
 absl::Status ReplaceUsers(const MetadataImage& image, const v1::ImportTenantRequest::Users& users,
                           v1::TenantRecord& record) {
   record.set_port(image.tenants().PortOf(record));
-  if (record.port() == kSharedPort || image.features().metadata_level() < kTenantIsolationLevel) {
-    return InvalidRequest(fmt::format(
-        "users need metadata level 12, and a port that the tenant does not share; run `kvorumctl "
-        "tenant alter {} --port PORT`",
-        record.name()));
+  if (record.port() == kSharedPort) {
+    return InvalidRequest(
+        fmt::format("users need a port that the tenant does not share; run `kvorumctl "
+                    "tenant alter {} --port PORT`",
+                    record.name()));
   }
   if (users.ByteSizeLong() > kMaxSettingsBytes) {
     return MakeError(ErrorReason::LIMIT_EXCEEDED, kUserLimitsText);

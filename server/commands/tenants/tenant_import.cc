@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <map>
 #include <memory>
 #include <utility>
 
@@ -71,9 +70,8 @@ absl::Status CheckImportedLeases(const TenantsImage& image, const tenants::Tenan
 
 // REQUIRES: `keyspace` has the leases of this step.
 absl::Status CheckImportedKeys(const v1::TenantRecord& settings, const tenants::Keyspace& keyspace,
-                               const ImportStep::Content& content, bool limits_leases) {
+                               const ImportStep::Content& content) {
   int64_t bytes = keyspace.bytes();
-  std::map<tenants::LeaseId, size_t> attached;
   for (const v1::TenantKey& key : content.keys()) {
     const tenants::Lease* lease = keyspace.leases().Find(tenants::LeaseId(key.lease()));
     if (key.key().empty() || key.version() < 1 || key.create_revision() < 1 ||
@@ -87,14 +85,6 @@ absl::Status CheckImportedKeys(const v1::TenantRecord& settings, const tenants::
     const tenants::KeyVersion* live = keyspace.keys().Find(std::string_view(key.key()));
     bytes += static_cast<int64_t>(key.key().size() + key.value().size()) +
              tenants::KeyVersion::kOverheadBytes - (live == nullptr ? 0 : live->charged_bytes());
-    if (limits_leases && lease != nullptr &&
-        (live == nullptr || live->fields().lease != tenants::LeaseId(key.lease())) &&
-        lease->keys.size() + ++attached[tenants::LeaseId(key.lease())] >
-            tenants::kMaxChangesPerRecord) {
-      return MakeError(ErrorReason::LIMIT_EXCEEDED,
-                       fmt::format("the lease {:x} has more than {} keys", key.lease(),
-                                   tenants::kMaxChangesPerRecord));
-    }
   }
   if (bytes > settings.max_bytes()) {
     return MakeError(ErrorReason::LIMIT_EXCEEDED,
@@ -119,8 +109,7 @@ absl::StatusOr<v1::TenantContentRecord> LoadTenantImport(const CommandContext& c
   *record.mutable_leases() = content.leases();
   tenants::Keyspace with_leases = tenant.keyspace;
   with_leases.Load(record, context.next_offset);
-  const bool limits_leases = context.image.features().metadata_level() < kTenantIsolationLevel;
-  KVORUM_RETURN_IF_ERROR(CheckImportedKeys(*tenant.settings, with_leases, content, limits_leases));
+  KVORUM_RETURN_IF_ERROR(CheckImportedKeys(*tenant.settings, with_leases, content));
   *record.mutable_keys() = content.keys();
   for (v1::TenantKey& key : *record.mutable_keys()) {
     key.clear_index();

@@ -156,8 +156,7 @@ absl::StatusOr<CommandResult<v1::UndoTenantResponse>> Execute(
   if (decision.has_record()) {
     const Caller* caller = context.caller;
     const bool is_named = caller != nullptr && !caller->principal.empty();
-    tenants::AddOrigin(context.image, context.wall_ms,
-                       is_named ? "undo by " + caller->principal : "undo",
+    tenants::AddOrigin(context.wall_ms, is_named ? "undo by " + caller->principal : "undo",
                        caller == nullptr ? "" : caller->address, decision.record);
     result.records.push_back(std::move(decision.record));
   }

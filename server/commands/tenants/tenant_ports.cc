@@ -80,7 +80,7 @@ absl::Status CheckMainPort(const MetadataImage& image, const v1::TenantRecord& r
     return absl::OkStatus();
   }
   const Tenant* other = FindOtherOnMainPort(image.tenants(), TenantId(record.id()));
-  if (other == nullptr || image.features().metadata_level() < kTenantIsolationLevel) {
+  if (other == nullptr) {
     return absl::OkStatus();
   }
   const std::string& name = other->settings->name();

@@ -128,8 +128,7 @@ absl::StatusOr<tenants::Revision> ChooseReadRevision(const tenants::Keyspace& ke
     return std::max(*found, keyspace.oldest_retained());  // revisions between them have no changes
   }
   if (origins.empty()) {
-    return InvalidRequest(
-        "no revision of the tenant has a time; writes have one from metadata.version 12");
+    return InvalidRequest("no revision of the tenant has a time; name a revision instead");
   }
   const int64_t oldest_seconds = (origins.oldest_time_ms() + 999) / 1000;
   return MakeError(ErrorReason::POSITION_DISCARDED,

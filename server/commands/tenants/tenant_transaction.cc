@@ -169,9 +169,6 @@ class TransactionPlanner {
     if (record_bytes_ > kMaxRecordBytes) {
       return v1::TENANT_ERROR_TOO_LARGE;
     }
-    if (lease != kNoLease && (live == nullptr || live->fields().lease != lease)) {
-      ++attached_[lease];
-    }
     growth_ += static_cast<int64_t>(key.size() + value.size()) + KeyVersion::kOverheadBytes -
                (live == nullptr ? 0 : live->charged_bytes());
     ++change_count_;
@@ -222,20 +219,10 @@ class TransactionPlanner {
     if (record_bytes_ > kMaxRecordBytes) {
       return v1::TENANT_ERROR_TOO_LARGE;
     }
-    const bool is_one_record = rules_.slice == 0;
-    if (is_one_record && change_count_ > kMaxChangesPerRecord) {
-      return v1::TENANT_ERROR_TOO_MANY_CHANGES;
-    }
     const bool may_grow =
         rules_.has_memory && keyspace_.bytes() + growth_ <= tenant_.settings->max_bytes();
     if ((!rules_.has_disk && !put_keys_.empty()) || (growth_ > 0 && !may_grow)) {
       return v1::TENANT_ERROR_NO_SPACE;
-    }
-    for (const auto& [id, count] : attached_) {
-      if (is_one_record &&
-          keyspace_.leases().Find(id)->keys.size() + count > kMaxChangesPerRecord) {
-        return v1::TENANT_ERROR_LEASE_FULL;
-      }
     }
     return v1::TENANT_ERROR_NONE;
   }
@@ -252,7 +239,6 @@ class TransactionPlanner {
   int64_t growth_ = 0;
   std::set<std::string_view> put_keys_;
   RankSet deleted_;
-  std::map<LeaseId, size_t> attached_;  // the number of keys that each lease gains
 };
 
 }  // namespace

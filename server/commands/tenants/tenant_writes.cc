@@ -69,10 +69,6 @@ v1::TenantError CheckRevision(const Keyspace& keyspace, Revision revision) {
                                                                     : v1::TENANT_ERROR_NONE;
 }
 
-int32_t SliceAtLevel(const MetadataImage& image, int32_t slice) {
-  return image.features().metadata_level() >= kTenantIsolationLevel ? slice : 0;
-}
-
 void CompleteRevision(const Tenant& tenant, size_t change_count, int32_t slice,
                       WriteDecision& decision) {
   decision.outcome.set_revision(tenant.keyspace.revision().value() + (change_count > 0 ? 1 : 0));
@@ -86,10 +82,9 @@ void CompleteRevision(const Tenant& tenant, size_t change_count, int32_t slice,
   decision.work += (record.remaining() > 0 ? slice : record.change_count()) * kWorkOfChange;
 }
 
-void AddOrigin(const MetadataImage& image, int64_t wall_ms, std::string_view user,
-               std::string_view address, v1::MetadataRecord& record) {
-  if (record.tenant_revision().change_count() == 0 ||
-      image.features().metadata_level() < kTenantIsolationLevel) {
+void AddOrigin(int64_t wall_ms, std::string_view user, std::string_view address,
+               v1::MetadataRecord& record) {
+  if (record.tenant_revision().change_count() == 0) {
     return;
   }
   v1::TenantOrigin& origin = *record.mutable_tenant_revision()->mutable_origin();

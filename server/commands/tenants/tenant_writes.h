@@ -14,9 +14,6 @@ namespace kvorum::tenants {
 
 inline constexpr size_t kMaxRecordBytes = size_t{4} << 20;
 inline constexpr size_t kMaxComparedKeys = 100'000;  // in one transaction; 256 bytes count as one
-// Below level 12, a revision is one record. It then changes at most this many keys, and a lease
-// holds no more, so that replaying it cannot stall a leader until it resigns.
-inline constexpr int32_t kMaxChangesPerRecord = 50'000;
 inline constexpr size_t kMaxLeasesOfCluster = 1'000'000;
 inline constexpr int64_t kMinLeaseSeconds = 2;
 inline constexpr int64_t kMaxLeaseSeconds = 9'000'000'000;
@@ -25,11 +22,8 @@ inline constexpr int64_t kMaxLeaseSeconds = 9'000'000'000;
 struct WriteRules {
   bool has_disk = true;    // if false, puts and grants are refused
   bool has_memory = true;  // if false, writes that add data are refused
-  int32_t slice = 0;       // a larger revision is opened; 0 below level 12
+  int32_t slice = 0;       // a larger revision is opened; if 0, every revision is one record
 };
-
-// Returns `slice`, or 0 if the metadata level of `image` cannot divide a revision.
-int32_t SliceAtLevel(const MetadataImage& image, int32_t slice);
 
 // The decision about one write. The outcome lacks its tag.
 struct WriteDecision {
@@ -57,9 +51,9 @@ WriteDecision DecideLeaseEnd(const Tenant& tenant, LeaseId id, int32_t slice);
 void CompleteRevision(const Tenant& tenant, size_t change_count, int32_t slice,
                       WriteDecision& decision);
 
-// Gives `record` its time and caller, if it starts a revision and the level of `image` stores them.
-void AddOrigin(const MetadataImage& image, int64_t wall_ms, std::string_view user,
-               std::string_view address, v1::MetadataRecord& record);
+// Gives `record` its time and caller, if it starts a revision.
+void AddOrigin(int64_t wall_ms, std::string_view user, std::string_view address,
+               v1::MetadataRecord& record);
 
 // Returns why a read of `revision` is refused, or no error. 0 is the current revision.
 v1::TenantError CheckRevision(const Keyspace& keyspace, Revision revision);

@@ -40,7 +40,7 @@ absl::Status CheckTenantName(std::string_view name) {
                    ShownText(name), kMaxTenantNameBytes));
 }
 
-// The default is not stored, so that choosing it allows a downgrade again.
+// The default is not stored.
 absl::Status SetKeptHistory(int64_t wanted_ms, v1::TenantRecord& record,
                             std::vector<std::string>& changes) {
   constexpr int64_t kLongestMs = int64_t{365} * 24 * 3'600'000;
@@ -113,9 +113,7 @@ v1::TenantInfo DescribeTenant(const MetadataImage& image, const v1::TenantRecord
   info.mutable_limits()->set_max_bytes(settings.max_bytes());
   info.mutable_limits()->set_max_history_bytes(settings.max_history_bytes());
   info.mutable_limits()->set_max_leases(settings.max_leases());
-  if (image.features().metadata_level() >= kTenantIsolationLevel) {
-    info.mutable_limits()->set_keep_history_ms(tenants::KeepHistoryMs(settings));
-  }
+  info.mutable_limits()->set_keep_history_ms(tenants::KeepHistoryMs(settings));
   for (const v1::TenantBinding& binding : settings.bindings()) {
     if (detail != TenantDetail::kForList || !binding.only_roles()) {
       DescribeBinding(binding, detail == TenantDetail::kWithSalts, *info.add_bindings());

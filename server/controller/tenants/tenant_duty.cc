@@ -69,8 +69,7 @@ void TenantDuty::ExecuteBatch(Now now, const v1::ForwardWritesRequest& request, 
   UpdateRoom(now.now);
   Execution execution{request,
                       response,
-                      {.has_disk = plan_.log().CheckGrowth().ok(),
-                       .slice = tenants::SliceAtLevel(*plan_.latest(), config_.tenant_slice)}};
+                      {.has_disk = plan_.log().CheckGrowth().ok(), .slice = config_.tenant_slice}};
   std::map<TenantId, std::vector<int>> by_tenant;
   for (int i = 0; i < request.writes_size(); ++i) {
     by_tenant[TenantId(request.writes(i).tenant_id())].push_back(i);
@@ -135,7 +134,7 @@ int64_t TenantDuty::ExecuteWrite(Now now, int index, Execution& execution) {
   } else if (write.has_revoke_lease()) {
     leases_.Forget(TenantId(write.tenant_id()), tenants::LeaseId(write.revoke_lease()));
   }
-  tenants::AddOrigin(*plan_.latest(), now.wall_ms,
+  tenants::AddOrigin(now.wall_ms,
                      write.certificate().empty() ? write.principal() : write.certificate(),
                      write.address(), decision.record);
   std::vector<v1::MetadataRecord> records(2);

@@ -88,7 +88,6 @@ void TenantLeases::HandleTimer(Now now, const std::function<void(TenantId)>& on_
     Sweep(now.now);
     return;
   }
-  const int32_t slice = tenants::SliceAtLevel(*plan_.latest(), slice_);
   int64_t budget = slice_ * tenants::kWorkOfChange;
   for (int i = 0; i < kLeaseEndsPerTurn && budget > 0; ++i) {
     const std::optional<Key> due = expiries_.FirstDue(now.now);
@@ -105,9 +104,9 @@ void TenantLeases::HandleTimer(Now now, const std::function<void(TenantId)>& on_
       Extend(now.now, due->first, due->second, tenants::kMinLeaseSeconds);
     } else if (tenant->open.has_value()) {
       expiries_.Set(*due, now.now + kExpiryPause);
-    } else if (auto end = tenants::DecideLeaseEnd(*tenant, due->second, slice); end.has_record()) {
+    } else if (auto end = tenants::DecideLeaseEnd(*tenant, due->second, slice_); end.has_record()) {
       budget -= end.work;
-      tenants::AddOrigin(*plan_.latest(), now.wall_ms, /*user=*/"", /*address=*/"", end.record);
+      tenants::AddOrigin(now.wall_ms, /*user=*/"", /*address=*/"", end.record);
       plan_.AppendBatch(now, {std::move(end.record)});
       on_written(due->first);
     }

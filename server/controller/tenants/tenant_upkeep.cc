@@ -143,7 +143,6 @@ std::optional<v1::MetadataRecord> TenantUpkeep::Shorten(Now now, const Tenant& t
 
 v1::TenantCompactionRecord TenantUpkeep::Trim(const Keyspace& keyspace, Revision first_young,
                                               int64_t kept_after_ms, int64_t excess) const {
-  const bool may_divide = tenants::SliceAtLevel(*plan_.latest(), slice_) > 0;
   Revision first_kept = first_young;
   Revision last_dropped{-1};
   bool is_divided = keyspace.is_trimming();
@@ -157,7 +156,7 @@ v1::TenantCompactionRecord TenantUpkeep::Trim(const Keyspace& keyspace, Revision
         first_kept = std::min(first_young, place.revision);
         break;
       }
-    } else if (may_divide && work >= 2 * int64_t{slice_}) {
+    } else if (work >= 2 * int64_t{slice_}) {
       first_kept = last_dropped + 1;
       is_divided = true;
       break;

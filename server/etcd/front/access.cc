@@ -13,7 +13,6 @@
 #include "client/common/scram/scram.h"
 #include "server/base/status_macros.h"
 #include "server/etcd/api/errors.h"
-#include "server/metadata/common/record_visit.h"
 #include "server/metadata/tenants/permissions.h"
 
 namespace kvorum::etcd {
@@ -202,12 +201,6 @@ absl::StatusOr<Grant> Access::Admit(const CallHead& head, int64_t wall_ms, bool 
 
 absl::Status Access::ExplainDenial(const CallHead& head) const {
   const CommittedView& view = member_.view;
-  if (view.metadata_level < kTenantsLevel) {
-    return absl::FailedPreconditionError(
-        fmt::format("kvorum: tenants need a higher metadata level; run `kvorumctl feature upgrade "
-                    "metadata.version={}`, and then `kvorumctl tenant create`",
-                    static_cast<int>(kTenantsLevel)));
-  }
   if (view.tenants->by_name.empty()) {
     return absl::FailedPreconditionError(
         "kvorum: the cluster has no tenant; run `kvorumctl tenant create NAME --principal "

@@ -81,11 +81,6 @@ class AuthCall final : public FrontCall {
 
   // The responses of all changes have only a header.
   absl::Status Submit(Change::Kind kind) {
-    // An older leader would not know the command.
-    const CommittedView& view = context().member.view;
-    if (view.metadata_level < kTenantIsolationLevel) {
-      return ToStatus(v1::TENANT_ERROR_SHARED_PORT);
-    }
     change_.set_kind(kind);
     v1::TenantWrite write;
     *write.mutable_auth() = std::move(change_);

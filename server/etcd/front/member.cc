@@ -85,28 +85,18 @@ absl::Status ToStatus(v1::TenantError error) {
       return ToStatus(Error::kRequestTooLarge);
     case v1::TENANT_ERROR_DUPLICATE_KEY:
       return ToStatus(Error::kDuplicateKey);
-    case v1::TENANT_ERROR_TOO_MANY_CHANGES:
-      return absl::InvalidArgumentError(
-          fmt::format("kvorum: below metadata level 12, one request can change at most {} keys; "
-                      "raise the level, or delete smaller ranges",
-                      tenants::kMaxChangesPerRecord));
     case v1::TENANT_ERROR_TOO_MANY_COMPARED_KEYS:
       return absl::InvalidArgumentError(
           fmt::format("kvorum: one transaction can compare at most {} keys; use smaller ranges",
                       tenants::kMaxComparedKeys));
-    case v1::TENANT_ERROR_LEASE_FULL:
-      return absl::FailedPreconditionError(
-          fmt::format("kvorum: below metadata level 12, a lease can hold at most {} keys; raise "
-                      "the level, or use another lease",
-                      tenants::kMaxChangesPerRecord));
     case v1::TENANT_ERROR_TOO_MANY_LEASES:
       return absl::ResourceExhaustedError(
           "kvorum: the tenant or the cluster has reached its limit of leases; revoke some, or run "
           "`kvorumctl tenant alter`");
     case v1::TENANT_ERROR_SHARED_PORT:
       return absl::FailedPreconditionError(
-          "kvorum: users and roles need metadata level 12, and a port that the tenant does not "
-          "share; run `kvorumctl tenant alter NAME --port PORT`, or use `kvorumctl tenant bind`");
+          "kvorum: users and roles need a port that the tenant does not share; run `kvorumctl "
+          "tenant alter NAME --port PORT`, or use `kvorumctl tenant bind`");
     case v1::TENANT_ERROR_CONTROLLER_OPEN:
       return absl::FailedPreconditionError(
           "kvorum: the tenant cannot have users, because a controller's other ports would show its "

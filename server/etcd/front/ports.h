@@ -44,13 +44,11 @@ struct FrontConfig {
 // keep changing those in place.
 struct CommittedView {
   Provenance provenance;
-  int32_t metadata_level = 0;
   SharedImage<TenantsImage> tenants;
   SharedImage<AclsImage> acls;
 
   static CommittedView Of(const MetadataImage& image) {
-    return {image.provenance(), image.features().metadata_level(),
-            std::get<SharedImage<TenantsImage>>(image.images()),
+    return {image.provenance(), std::get<SharedImage<TenantsImage>>(image.images()),
             std::get<SharedImage<AclsImage>>(image.images())};
   }
 };

@@ -125,21 +125,15 @@ decltype(auto) VisitRecord(const v1::MetadataRecord& record, Visitor&& visitor) 
 // it, so that no controller or broker reads a record that it does not know.
 enum MetadataLevel : int32_t {
   kFirstLevel = 1,  // the level of a log that has no level record
-  kStoreLevel = 10,
-  kTenantsLevel = 11,
-  // Records and fields that keep tenants apart from each other.
   kTenantIsolationLevel = 12,
 };
 // The levels at which this release writes. It replays the lower ones, and raises them before its
 // first write (features/level_raise.h).
-inline constexpr int32_t kMinMetadataLevel = kStoreLevel;
+inline constexpr int32_t kMinMetadataLevel = kTenantIsolationLevel;
 inline constexpr int32_t kMaxMetadataLevel = kTenantIsolationLevel;
 
 // The metadata that prevents a downgrade, for each level above kMinMetadataLevel.
-inline constexpr std::array kHeldFromLevel = {
-    "tenants",
-    "settings of tenants that level 11 cannot store, or the config suspect.partitions",
-};
+inline constexpr std::array<const char*, 0> kHeldFromLevel = {};
 static_assert(kHeldFromLevel.size() == kMaxMetadataLevel - kMinMetadataLevel);
 
 // What is so of a kind of record.
@@ -211,7 +205,7 @@ constexpr RecordTraits TraitsOf(v1::MetadataRecord::RecordCase kind) {
     case v1::MetadataRecord::kTenantContent:
     case v1::MetadataRecord::kTenantPurge:
     case v1::MetadataRecord::kEtcdMember:
-      return {.since = kTenantsLevel, .is_private = true, .is_of_tenant = true};
+      return {.is_private = true, .is_of_tenant = true};
   }
   return {};
 }

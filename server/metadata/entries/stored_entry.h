@@ -12,7 +12,7 @@ namespace kvorum {
 
 // A snapshot's chunk has 1 MiB, and must hold a value together with its key.
 inline constexpr size_t kMaxEntryValueBytes = 1'000'000;
-// The limit for locks, and for all values below metadata level 10.
+// The limit for locks.
 inline constexpr size_t kMaxSmallValueBytes = size_t{64} << 10;
 
 // An EntryRecord as an image keeps it. All its texts share one allocation, so a small entry takes
@@ -69,7 +69,7 @@ class StoredEntry {
 };
 
 v1::EntryStats StatsOf(const v1::EntryRecord& record);
-// Returns true if `record` has a statistics field, which needs metadata level 10.
+// Returns true if `record` has a statistics field.
 bool HasStats(const v1::EntryRecord& record);
 void ClearStats(v1::EntryRecord& record);
 

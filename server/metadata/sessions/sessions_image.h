@@ -40,12 +40,12 @@ struct SessionsImage {
   // Returns null if no session waits for the lock.
   const v1::SessionRecord* FirstInQueue(const EntryKey& lock) const;
   size_t CountOf(std::string_view principal) const;
-  // Returns the longest time to live that a session has had, or 0 below level 12.
+  // Returns the longest time to live that a session has had since level 12.
   int64_t longest_ttl_ms() const {
     return last_grant == nullptr ? 0 : last_grant->longest_ttl_ms();
   }
 
-  // Forgets the longest time to live, for a downgrade. REQUIRES: longest_ttl_ms() != 0.
+  // Forgets the longest time to live, to replay a downgrade. REQUIRES: longest_ttl_ms() != 0.
   void DropLongestTtl();
 
   void Replay(const v1::SessionRecord& record, Offset offset);

@@ -89,15 +89,6 @@ TenantsImage TenantsImage::WithoutHistory() const {
   return copy;
 }
 
-bool TenantsImage::HasUnfinishedSlices() const {
-  for (const auto& [id, tenant] : by_id) {
-    if (tenant->open.has_value() || tenant->keyspace.is_trimming()) {
-      return true;
-    }
-  }
-  return false;
-}
-
 bool TenantsImage::HasOrigins() const {
   for (const auto& [id, tenant] : by_id) {
     if (!tenant->keyspace.origins().empty()) {
@@ -187,7 +178,7 @@ void TenantsImage::Replay(const v1::RemoveTenantRecord& record, Offset offset) {
   state_hash -= tenant->Hash();
   settings_hash -= tenant->settings_hash;
   by_id.Erase(TenantId(record.tenant_id()));
-  // Nothing of level 11 remains without tenants, so that the level can be lowered.
+  // The members are stored only while there are tenants.
   while (by_id.empty() && !members.empty()) {
     SetMember(members.front().key, {});
   }

@@ -80,8 +80,6 @@ struct TenantsImage {
 
   // Returns the same tenants without their changes and their open revisions, for a backup.
   TenantsImage WithoutHistory() const;
-  // Returns true while a large revision is being applied or trimmed.
-  bool HasUnfinishedSlices() const;
   bool HasOrigins() const;
   // Forgets the times and callers of all revisions, to replay a downgrade below level 12.
   void DropOrigins();

@@ -110,13 +110,6 @@ bool IsClusterWide(const v1::TenantRecord& settings, const v1::TenantBinding& bi
          (settings.port() == kSharedPort || binding.principal() != kAnonymous);
 }
 
-bool HasOwnAccess(const v1::TenantRecord& settings) {
-  return settings.port() != kSharedPort ||
-         std::ranges::any_of(settings.bindings(), [](const v1::TenantBinding& binding) {
-           return !binding.roles().empty();
-         });
-}
-
 int64_t WorkOfSettings(const v1::TenantRecord& settings) {
   int64_t work = 1;
   for (const v1::TenantRole& role : settings.roles()) {

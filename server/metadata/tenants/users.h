@@ -69,9 +69,6 @@ uint64_t PasswordVersionOf(const v1::TenantBinding& binding);
 // Returns true if the cluster's index of principals has the binding.
 bool IsClusterWide(const v1::TenantRecord& settings, const v1::TenantBinding& binding);
 
-// Returns true if `settings` has a port, users or roles that level 11 cannot store.
-bool HasOwnAccess(const v1::TenantRecord& settings);
-
 // Returns the cost of deciding or replaying a change of `settings`, as a number of changed keys.
 int64_t WorkOfSettings(const v1::TenantRecord& settings);
 

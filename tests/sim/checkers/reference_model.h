@@ -71,7 +71,7 @@ class ReferenceModel {
   std::string CompareProducerIds(const MetadataImage& image) const;
 
   void ApplyForeign(const v1::MetadataRecord& record);
-  // Checks that no record is written below level 10, and Kafka's fields only in a Kafka cluster.
+  // Checks that no record is written below level 12, and Kafka's fields only in a Kafka cluster.
   void RequireLevels(const std::vector<v1::MetadataRecord>& records) const;
 
   std::map<EntryName, Entry> entries_;

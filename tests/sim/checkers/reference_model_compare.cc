@@ -151,7 +151,7 @@ void ReferenceModel::RequireLevels(const std::vector<v1::MetadataRecord>& record
     if (record.has_feature_level() && record.feature_level().name() == "metadata.version") {
       level = record.feature_level().level();
     }
-    RequireModel(level >= 10,
+    RequireModel(level >= 12,
                  fmt::format("level {} is too low for {}", level, record.ShortDebugString()));
     RequireModel(!IsOnlyForKafka(record) || cluster_.is_kafka(),
                  "a record for Kafka is written although Kafka is not enabled");

@@ -69,11 +69,6 @@ std::map<uint64_t, PlainTenant> TenantModel::StatesAt(Offset end) const {
 }
 
 void TenantModel::Take(const GhostBatch& batch) {
-  if (batch.image->features().metadata_level() < kTenantIsolationLevel) {
-    for (auto& [id, tenant] : tenants_) {
-      tenant.origins.clear();
-    }
-  }
   for (const v1::MetadataRecord& record : batch.records) {
     if (record.has_tenant()) {
       TakeSettings(batch, record.tenant());
@@ -219,11 +214,9 @@ void TenantModel::CompleteRevision(const v1::TenantRevisionRecord& record, const
     state.revision = next.revision();
     state.keys = std::make_shared<const PlainKeys>(next.keys());
     tenant.events[state.revision] = next.events();
-    if (first.image->features().metadata_level() >= kTenantIsolationLevel) {
-      KVORUM_CHECK(record.has_origin() && record.origin().user().empty() != HasWriteTag(first),
-                   "invariant 61 TenantHistory: the revision {} lacks its caller", state.revision);
-      tenant.origins[state.revision] = record.origin();
-    }
+    KVORUM_CHECK(record.has_origin() && record.origin().user().empty() != HasWriteTag(first),
+                 "invariant 61 TenantHistory: the revision {} lacks its caller", state.revision);
+    tenant.origins[state.revision] = record.origin();
     NoteRevision(tenant);
   }
 }

@@ -51,9 +51,9 @@ TEST_F(EntryLimitsTest, StatisticsCoverTheWritesSinceTheCreation) {
 
 TEST_F(EntryLimitsTest, EntryFromAnEarlierLevelCountsAsCreatedByItsLastWrite) {
   PutAll({"k", "k"});
-  SetLevel(kStoreLevel - 1);  // an earlier release's downgrade, which drops the statistics
+  SetLevel(9);  // an earlier release's downgrade, which drops the statistics
   const int64_t version = Fetch("k")->entry().version();
-  SetLevel(kStoreLevel);
+  SetLevel(kMinMetadataLevel);
   EXPECT_TRUE(RequireWrites("k", 1).ok());
   const v1::EntryStats stats = world_.Run(PutOf("k"))->stats();
   EXPECT_EQ(stats.created_version(), version);

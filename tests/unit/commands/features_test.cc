@@ -63,7 +63,7 @@ TEST_F(FeaturesTest, RefusesEveryLevelThatThisReleaseDoesNotWrite) {
   for (int32_t level = 0; level < kMinMetadataLevel; ++level) {
     for (const auto type : {kSafe, kUnsafe}) {
       EXPECT_THAT(Run(Update(kMetadata, level, type)).message(),
-                  testing::HasSubstr("this controller supports 10 to"));
+                  testing::HasSubstr("this controller supports 12 to"));
     }
   }
   EXPECT_TRUE(world_.Plan(Update(kMetadata, kMinMetadataLevel))->records.empty());
@@ -102,19 +102,24 @@ TEST_F(FeaturesTest, EveryRegisteredBrokerMustSupportALevel) {
 }
 
 TEST_F(FeaturesTest, EveryVoterMustSupportAMetadataLevelAndHaveSaidSo) {
-  world_.voters() = {{NodeId{1}, LevelRange{1, 11}}, {NodeId{2}, std::nullopt}};
-  EXPECT_THAT(Run(Update(kMetadata, 11)), ItemHasReason(ErrorReason::INVALID_UPDATE_VERSION));
-  world_.voters()[1].levels = LevelRange{1, 10};
-  EXPECT_THAT(Run(Update(kMetadata, 11)), ItemHasReason(ErrorReason::INVALID_UPDATE_VERSION));
-  world_.voters()[1].levels = LevelRange{1, 11};
-  EXPECT_THAT(Run(Update(kMetadata, 11)), ItemIsOk());
+  world_.Apply(BootstrapRecords(kMaxMetadataLevel - 1));
+  const v1::UpdateFeaturesRequest upgrade = Update(kMetadata, kMaxMetadataLevel);
+  world_.voters() = {{NodeId{1}, LevelRange()}, {NodeId{2}, std::nullopt}};
+  EXPECT_THAT(Run(upgrade).message(), testing::HasSubstr("voter 2 has not reported"));
+  world_.voters()[1].levels = LevelRange{1, kMaxMetadataLevel - 1};
+  EXPECT_THAT(Run(upgrade).message(), testing::HasSubstr("voter 2 supports 1 to"));
+  world_.voters()[1].levels = LevelRange();
+  EXPECT_THAT(Run(upgrade), ItemIsOk());
+  EXPECT_EQ(Level(kMetadata), kMaxMetadataLevel);
 }
 
 TEST_F(FeaturesTest, ABrokerThatReadsOnlyTheCurrentLevelKeepsTheLogThere) {
+  world_.Apply(BootstrapRecords(kMaxMetadataLevel - 1));
   v1::RegisterBrokerRequest request = world_.Registration(1);
-  Support(request, kMetadata, 1, 10);
+  Support(request, kMetadata, 1, kMaxMetadataLevel - 1);
   ASSERT_TRUE(world_.Run(request).ok());
-  EXPECT_THAT(Run(Update(kMetadata, 11)), ItemHasReason(ErrorReason::INVALID_UPDATE_VERSION));
+  EXPECT_THAT(Run(Update(kMetadata, kMaxMetadataLevel)).message(),
+              testing::HasSubstr("broker 1 supports 1 to"));
 }
 
 TEST_F(FeaturesTest, ABrokerThatDoesNotTellFollowsAnyMetadataLevel) {
@@ -139,16 +144,12 @@ TEST_F(FeaturesTest, DowngradesMustBeAskedFor) {
   }
 }
 
-TEST_F(FeaturesTest, MetadataGoesDownOnlyWhereNothingIsLost) {
-  ASSERT_THAT(Run(Update(kMetadata, 11)), ItemIsOk());
-  EXPECT_THAT(Run(Update(kMetadata, 10, kUnsafe)),
-              ItemHasReason(ErrorReason::INVALID_UPDATE_VERSION));
-  EXPECT_THAT(Run(Update(kMetadata, 10, kSafe)), ItemIsOk());
-  ASSERT_THAT(Run(Update(kMetadata, kMaxMetadataLevel)), ItemIsOk());
-  v1::CreateTenantRequest tenant;
-  tenant.set_name("app");
-  ASSERT_TRUE(world_.Run(tenant).ok());
-  EXPECT_THAT(Run(Update(kMetadata, 10, kSafe)).message(), testing::HasSubstr("tenants"));
+TEST_F(FeaturesTest, MetadataGoesDownOnlyWithASafeDowngrade) {
+  world_.Apply(BootstrapRecords(kMinMetadataLevel + 1));
+  EXPECT_THAT(Run(Update(kMetadata, kMinMetadataLevel, kUnsafe)).message(),
+              testing::HasSubstr("no unsafe downgrade"));
+  EXPECT_THAT(Run(Update(kMetadata, kMinMetadataLevel, kSafe)), ItemIsOk());
+  EXPECT_EQ(Level(kMetadata), kMinMetadataLevel);
 }
 
 TEST_F(FeaturesTest, AnUpdateIsAllOrNothing) {
@@ -251,25 +252,28 @@ TEST_F(FeaturesTest, ABrokersFeaturesAreStoredByName) {
 TEST(MetadataLevelTest, RecordsAreRefusedBelowTheirLevel) {
   v1::MetadataRecord tenant;
   tenant.mutable_tenant()->set_name("app");
-  EXPECT_THAT(CheckLevelAllows({tenant}, 10), HasReason(ErrorReason::UNSUPPORTED_VERSION));
-  EXPECT_TRUE(CheckLevelAllows({tenant}, 11).ok());
-  std::vector<v1::MetadataRecord> records = BootstrapRecords(11);
+  constexpr int32_t kNext = kMinMetadataLevel + 1;
+  const LevelOfRecord level_of = [](const v1::MetadataRecord& record) {
+    return record.has_tenant() ? kNext : kMinMetadataLevel;
+  };
+  EXPECT_THAT(CheckLevelAllows({tenant}, kMinMetadataLevel, level_of),
+              HasReason(ErrorReason::UNSUPPORTED_VERSION));
+  EXPECT_TRUE(CheckLevelAllows({tenant}, kNext, level_of).ok());
+  std::vector<v1::MetadataRecord> records = BootstrapRecords(kNext);
   records.push_back(tenant);
-  EXPECT_TRUE(CheckLevelAllows(records, 10).ok()) << "an earlier record raises the level";
+  EXPECT_TRUE(CheckLevelAllows(records, kMinMetadataLevel, level_of).ok())
+      << "an earlier record raises the level";
 }
 
 TEST(MetadataLevelTest, NoRecordNeedsMoreThanThisReleaseHas) {
   const auto* oneof = v1::MetadataRecord::descriptor()->FindOneofByName("record");
-  int beyond_first = 0;
   for (int i = 0; i < oneof->field_count(); ++i) {
     v1::MetadataRecord record;
     record.GetReflection()->MutableMessage(&record, oneof->field(i));
     const int32_t level = MinMetadataLevel(record);
     EXPECT_GE(level, kMinMetadataLevel);
     EXPECT_LE(level, kMaxMetadataLevel);
-    beyond_first += level > kMinMetadataLevel ? 1 : 0;
   }
-  EXPECT_GE(beyond_first, 8);
 }
 
 TEST(FeaturesDeltaDeathTest, RefusesRecordsThatCannotApply) {

@@ -429,8 +429,7 @@ class RandomCommands {
   }
 
   void ChangeTenant() {
-    if (world_.image().features().metadata_level() >= kTenantsLevel &&
-        !world_.image().kafka().is_enabled()) {
+    if (!world_.image().kafka().is_enabled()) {
       ChangeTenantRandomly(world_, random_);
     }
   }

@@ -201,7 +201,7 @@ TEST_F(SessionsTest, NumbersGrowOverEachRestoreOfOneBackup) {
   }
 }
 
-TEST_F(SessionsTest, TheLongestTimeToLiveSurvivesARestoreButNotADowngrade) {
+TEST_F(SessionsTest, TheLongestTimeToLiveSurvivesARestoreButNotAReplayedDowngrade) {
   Close(TryOpen(600).value().session_id());
   Acquire(Open());
   const auto restored = RestoredImage(world_.shared_image(), RestoredBrokers::kMayServe).value();
@@ -209,12 +209,7 @@ TEST_F(SessionsTest, TheLongestTimeToLiveSurvivesARestoreButNotADowngrade) {
   EXPECT_TRUE(MayHaveLostLocks(*restored, generation_ + 1));
   EXPECT_FALSE(MayHaveLostLocks(world_.image(), generation_));
 
-  v1::UpdateFeaturesRequest downgrade;
-  downgrade.add_updates()->set_name(kMetadataVersionFeature);
-  downgrade.mutable_updates(0)->set_level(kTenantsLevel);
-  downgrade.mutable_updates(0)->set_upgrade_type(v1::FEATURE_UPGRADE_TYPE_SAFE_DOWNGRADE);
-  ASSERT_EQ(world_.Run(downgrade).value().results(0).status().code(), 0);
-  ASSERT_TRUE(TryOpen(900).ok());
+  world_.Apply(BootstrapRecords(11));  // as in the log of an earlier release
   EXPECT_EQ(world_.image().sessions().longest_ttl_ms(), 0);
 }
 

@@ -230,10 +230,8 @@ TEST_F(TenantAccessTest, AMixtureFromLevelElevenStaysButCannotGrow) {
   EXPECT_EQ(image().FindByPort(kMainPort), nullptr);
   EXPECT_TRUE(Run(PasswordChange('a')).ok());
   EXPECT_THAT(Run(Creation("other")), HasReason(ErrorReason::INVALID_REQUEST));
-  EXPECT_EQ(MetadataLevelInUse(world_.image()), kTenantsLevel);
   ASSERT_TRUE(SetPort("app", "2401").ok());
   EXPECT_EQ(image().FindByPort(kMainPort), image().FindByName("open"));
-  EXPECT_EQ(MetadataLevelInUse(world_.image()), kTenantIsolationLevel);
 }
 
 TEST_F(TenantAccessTest, AMembersOffsetIsFixedWhileTenantsHavePorts) {
@@ -250,7 +248,6 @@ TEST_F(TenantAccessTest, AMembersOffsetIsFixedWhileTenantsHavePorts) {
   EXPECT_EQ(Reload(world_.shared_image())->StateHash(), world_.image().StateHash());
   ASSERT_TRUE(SetPort("app", "shared").ok());
   EXPECT_EQ(image().members.Find(1)->port_offset, std::nullopt);
-  EXPECT_EQ(MetadataLevelInUse(world_.image()), kTenantsLevel);
 }
 
 TEST_F(TenantAccessTest, UsersAndRolesHaveLimitsAndKeepTheirPort) {

@@ -100,12 +100,11 @@ TEST_F(TenantCommandsTest, TheLeaderChecksTheBindingAgain) {
   EXPECT_EQ(Put("a", "v"), v1::TENANT_ERROR_DENIED);
 }
 
-TEST_F(TenantCommandsTest, ATenantExcludesKafkaAndLowerLevels) {
+TEST_F(TenantCommandsTest, ATenantExcludesKafka) {
   v1::EnableKafkaRequest kafka;
   kafka.set_release("4.1");
   kafka.set_min_insync_replicas(1);
   EXPECT_THAT(MessageOf(world_.Run(kafka).status()), ::testing::HasSubstr("tenants"));
-  EXPECT_EQ(MetadataLevelInUse(world_.image()), kTenantsLevel);
 }
 
 TEST_F(TenantCommandsTest, AnImportKeepsTheFieldsAndJumps) {

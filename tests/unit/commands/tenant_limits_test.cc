@@ -42,14 +42,10 @@ TEST_F(TenantLimitsTest, ShortDisksStopPutsAndGrantsButNotDeletions) {
   EXPECT_TRUE(keyspace().keys().empty());
 }
 
-TEST_F(TenantLimitsTest, WithoutSlicesARevisionAndALeaseHaveAtMost50000Keys) {
+TEST_F(TenantLimitsTest, ComparisonsAreLimitedButTheEndOfALeaseIsNot) {
   ASSERT_EQ(GrantLease(7), v1::TENANT_ERROR_NONE);
-  Fill(kMaxChangesPerRecord, 7);
-  EXPECT_EQ(Put("k", "", 7), v1::TENANT_ERROR_LEASE_FULL);
-  EXPECT_EQ(Put("k000001", "again", 7), v1::TENANT_ERROR_NONE);
-  EXPECT_EQ(Put("k", ""), v1::TENANT_ERROR_NONE);
-  EXPECT_EQ(Delete("k", "l"), v1::TENANT_ERROR_TOO_MANY_CHANGES);
-
+  Fill(50'000, 7);
+  ASSERT_EQ(Put("k", ""), v1::TENANT_ERROR_NONE);
   v1::TenantWrite compare;
   for (int i = 0; i < 2; ++i) {
     auto& comparison = *compare.mutable_transaction()->add_comparisons();

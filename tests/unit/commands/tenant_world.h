@@ -53,7 +53,7 @@ class TenantWorld : public ::testing::Test {
     write.set_principal("User:app");
     WriteDecision decision = DecideWrite(world_.image(), 0, rules_, write);
     if (wall_ms_ != 0) {
-      AddOrigin(world_.image(), wall_ms_, write.principal(), "10.0.0.1", decision.record);
+      AddOrigin(wall_ms_, write.principal(), "10.0.0.1", decision.record);
     }
     if (decision.has_record()) {
       world_.Apply({decision.record});

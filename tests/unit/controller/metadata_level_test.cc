@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "server/commands/features/features_commands.h"
+#include "server/commands/features/level_raise.h"
 #include "tests/support/access.h"
 #include "tests/support/requests.h"
 #include "tests/unit/controller/controller_fixture.h"
@@ -51,25 +52,6 @@ class MetadataLevelTest : public ControllerFixture {
   Random ids_{3};
 };
 
-TEST_F(MetadataLevelTest, ARecordBeyondTheFinalizedLevelIsNotWritten) {
-  CommitOld(10);
-  Activate();
-  v1::CreateTenantRequest tenant;
-  tenant.set_name("app");
-  const CommandHeard refused = Submit(tenant);
-  EXPECT_EQ(refused->reason(), ErrorReason::UNSUPPORTED_VERSION);
-  v1::CreateTenantRequest asked = tenant;
-  asked.mutable_options()->set_validate_only(true);
-  EXPECT_EQ(Submit(asked)->reason(), ErrorReason::UNSUPPORTED_VERSION) << "nor promised";
-  EXPECT_EQ(log.batches.size(), 1U);
-
-  const CommandHeard upgraded = Submit(Upgrade());
-  const CommandHeard created = Submit(tenant);
-  CommitAll();
-  EXPECT_TRUE(upgraded->is_ok()) << upgraded->status();
-  EXPECT_TRUE(created->is_ok()) << created->status();
-}
-
 TEST_F(MetadataLevelTest, ANewLogBeginsAtTheNewestLevel) {
   Activate();
   EXPECT_EQ(level(), kMaxMetadataLevel);
@@ -81,11 +63,11 @@ TEST_F(MetadataLevelTest, ANewLogBeginsAtTheNewestLevel) {
   EXPECT_EQ(log.batches.size(), 1u) << "once";
 }
 
-TEST_F(MetadataLevelTest, ALeaderRaisesEveryOldLevelToExactlyTen) {
-  for (int32_t old_level = 1; old_level <= 11; ++old_level) {
+TEST_F(MetadataLevelTest, ALeaderRaisesEveryOldLevelToTheLowestWrittenOne) {
+  for (int32_t old_level = 1; old_level <= kMinMetadataLevel; ++old_level) {
     CommitOld(old_level);
     ASSERT_EQ(TryToActivate(), "");
-    EXPECT_EQ(level(), std::max(old_level, 10));
+    EXPECT_EQ(level(), kMinMetadataLevel);
     CommitAll();
     controller().Deactivate();
   }
@@ -94,12 +76,12 @@ TEST_F(MetadataLevelTest, ALeaderRaisesEveryOldLevelToExactlyTen) {
 TEST_F(MetadataLevelTest, OnlyAVoterThatReportsALowerMaximumPreventsTheRaise) {
   CommitOld(8);
   log.voters = {
-      {NodeId{1}, LevelRange()}, {NodeId{2}, std::nullopt}, {NodeId{3}, LevelRange{1, 9}}};
-  EXPECT_THAT(TryToActivate(), HasSubstr("voter 3 supports at most level 9"));
+      {NodeId{1}, LevelRange()}, {NodeId{2}, std::nullopt}, {NodeId{3}, LevelRange{1, 11}}};
+  EXPECT_THAT(TryToActivate(), HasSubstr("voter 3 supports at most level 11"));
   EXPECT_EQ(log.batches.size(), 1U);
-  log.voters[2].levels = LevelRange{1, 10};
+  log.voters[2].levels = LevelRange{10, 12};
   ASSERT_EQ(TryToActivate(), "");
-  EXPECT_EQ(level(), 10);
+  EXPECT_EQ(level(), kMinMetadataLevel);
 }
 
 TEST_F(MetadataLevelTest, ARaiseThatChangesTheMeaningOfAclsListsThemAndWaits) {
@@ -118,13 +100,14 @@ TEST_F(MetadataLevelTest, AnAcceptedRaiseRewritesNoAcl) {
   config.accepts_upgrade_changes = true;
   CommitOld(5, {AclRecord(v1::ACL_OPERATION_ALL, "10.0.0.0/8")});
   ASSERT_EQ(TryToActivate(), "");
-  EXPECT_EQ(level(), 10);
+  EXPECT_EQ(level(), kMinMetadataLevel);
   EXPECT_EQ(controller().latest()->acls().state_hash, committed->acls().state_hash);
 }
 
-TEST_F(MetadataLevelTest, TheRaiseFencesOnlyTheBrokersThatCannotReadTheNewLevel) {
+TEST_F(MetadataLevelTest, TheRaiseNamesTheBrokersThatCannotReadTheNewLevelAndFencesOnlyThem) {
+  config.accepts_upgrade_changes = true;
   std::vector<v1::MetadataRecord> brokers;
-  for (const int32_t highest : {9, 10}) {  // also the broker's id
+  for (const int32_t highest : {11, 12}) {  // also the broker's id
     v1::RegisterBrokerRecord& broker = *brokers.emplace_back().mutable_register_broker();
     broker.set_broker_id(highest);
     broker.set_broker_epoch(log.log_end_offset().value() + std::ssize(brokers));
@@ -132,7 +115,9 @@ TEST_F(MetadataLevelTest, TheRaiseFencesOnlyTheBrokersThatCannotReadTheNewLevel)
     broker.add_features()->set_name(kMetadataVersionFeature);
     broker.mutable_features(0)->set_max_level(highest);
   }
-  CommitOld(9, brokers);
+  CommitOld(11, brokers);
+  EXPECT_THAT(MessageOf(CheckRaiseKeepsMeaning(*committed)),
+              HasSubstr("would be fenced until they are upgraded: 11. "));
   Activate();
   CommitAll();
   for (const v1::MetadataRecord& record : brokers) {
@@ -142,28 +127,32 @@ TEST_F(MetadataLevelTest, TheRaiseFencesOnlyTheBrokersThatCannotReadTheNewLevel)
     CommitAll();
     EXPECT_TRUE(heard->is_ok()) << heard->status();
   }
-  EXPECT_FALSE(committed->brokers().IsActive(BrokerId(9)));
-  EXPECT_TRUE(committed->brokers().IsActive(BrokerId(10)));
+  EXPECT_FALSE(committed->brokers().IsActive(BrokerId(11)));
+  EXPECT_TRUE(committed->brokers().IsActive(BrokerId(12)));
 }
 
 TEST_F(MetadataLevelTest, ANewLogStaysBehindForAVoterThatIsOlder) {
-  log.voters = {
-      {NodeId{1}, LevelRange()}, {NodeId{2}, std::nullopt}, {NodeId{3}, LevelRange{1, 11}}};
+  config.bootstrap_metadata_level = kMinMetadataLevel + 1;
+  log.voters = {{NodeId{1}, LevelRange{kMinMetadataLevel, kMinMetadataLevel + 1}},
+                {NodeId{2}, std::nullopt},
+                {NodeId{3}, LevelRange{1, kMinMetadataLevel}}};
   Activate();
   EXPECT_EQ(level(), kMinMetadataLevel);
 }
 
 TEST_F(MetadataLevelTest, AnUpgradeAsksTheVoters) {
-  CommitOld(10);
   Activate();
   log.voters = {{NodeId{1}, LevelRange()}, {NodeId{2}, LevelRange{1, 10}}};
   const CommandHeard refused = Submit(Upgrade());
+  CommitAll();
   ASSERT_TRUE(refused->is_ok());
   EXPECT_EQ(std::get<v1::UpdateFeaturesResponse>(**refused->reply).results(0).status().reason(),
             "INVALID_UPDATE_VERSION");
   log.voters[1].levels = LevelRange();
-  Submit(Upgrade());
-  EXPECT_EQ(level(), kMaxMetadataLevel);
+  const CommandHeard accepted = Submit(Upgrade());
+  CommitAll();
+  ASSERT_TRUE(accepted->is_ok());
+  EXPECT_EQ(std::get<v1::UpdateFeaturesResponse>(**accepted->reply).results(0).status().code(), 0);
 }
 
 }  // namespace

@@ -115,13 +115,10 @@ TEST_F(KeptHistoryTest, TheLimitComesFirst) {
   EXPECT_GT(keyspace().history_bytes(), 16'500);
 }
 
-TEST_F(KeptHistoryTest, ZeroKeepsNoneAndOnlyTheDefaultAllowsADowngrade) {
+TEST_F(KeptHistoryTest, ZeroKeepsNone) {
   Keep(0);
   Lead(seconds(6));
   EXPECT_EQ(keyspace().changes().size(), 1U);
-  EXPECT_EQ(MetadataLevelInUse(world_.image()), kTenantIsolationLevel);
-  Keep(kDefaultKeepHistoryMs);
-  EXPECT_EQ(MetadataLevelInUse(world_.image()), kTenantsLevel);
 }
 
 TEST_F(TenantUpkeepTest, AHistoryAboveItsLimitIsCutToNinetyPercent) {
@@ -192,7 +189,7 @@ TEST_F(TenantUpkeepTest, ANewGenerationJumpsOnceAndKeepsTheKeys) {
   EXPECT_EQ(keyspace().keys().front().value.fields().mod_revision, Revision(4));
 }
 
-TEST_F(TenantUpkeepTest, ADeletedTenantGoesInSlicesAndFreesTheLevel) {
+TEST_F(TenantUpkeepTest, ADeletedTenantGoesInSlices) {
   ASSERT_EQ(GrantLease(1), v1::TENANT_ERROR_NONE);
   for (int i = 0; i < 50; ++i) {
     ASSERT_EQ(Put(std::to_string(i), "v", 1), v1::TENANT_ERROR_NONE);
@@ -207,7 +204,6 @@ TEST_F(TenantUpkeepTest, ADeletedTenantGoesInSlicesAndFreesTheLevel) {
   EXPECT_EQ(largest_step_, kSlice);
   EXPECT_EQ(world_.image().tenants().state_hash, 0U);
   EXPECT_EQ(world_.image().tenants().lease_count, 0U);
-  EXPECT_LT(MetadataLevelInUse(world_.image()), kTenantsLevel);
 }
 
 }  // namespace

@@ -34,7 +34,6 @@ TEST_F(LargeRevisionTest, NothingShowsUntilTheLastSliceAlsoAcrossSnapshots) {
   int slices = 1;
   for (; tenant().open.has_value(); ++slices) {
     ASSERT_EQ(keyspace().Hash(), before);
-    EXPECT_EQ(MetadataLevelInUse(world_.image()), kTenantIsolationLevel);
     const auto loaded = Reload(world_.shared_image());
     ASSERT_EQ(loaded->StateHash(), world_.image().StateHash());
     world_.GoOnFrom(loaded);
@@ -49,14 +48,15 @@ TEST_F(LargeRevisionTest, NothingShowsUntilTheLastSliceAlsoAcrossSnapshots) {
 TEST_F(LargeRevisionTest, ABackupAndADeletedTenantLackIt) {
   OpenDeletion();
   const auto backup = Reload(WithoutHistories(world_.shared_image()));
-  EXPECT_FALSE(backup->tenants().HasUnfinishedSlices());
+  EXPECT_FALSE(backup->tenants().FindByName("app")->open.has_value());
   EXPECT_EQ(backup->tenants().FindByName("app")->keyspace.keys().size(), 100U);
   Limit(1'000'000, 0);
   EXPECT_TRUE(tenant().open.has_value());
   v1::DeleteTenantRequest deletion;
   deletion.set_name("app");
+  const TenantId id = tenant().id();
   ASSERT_TRUE(world_.Run(deletion).ok());
-  EXPECT_FALSE(world_.image().tenants().HasUnfinishedSlices());
+  EXPECT_FALSE(world_.image().tenants().Find(id)->open.has_value());
 }
 
 TEST_F(LargeRevisionTest, ALeaseIsUnknownFromTheOpeningOfItsEnd) {
@@ -79,7 +79,7 @@ TEST_F(LargeRevisionTest, LongKeysMakeSmallerSlices) {
 
 TEST_F(LargeRevisionTest, ALeaseAndADeletionHaveNoLimit) {
   rules_.slice = 2'000;
-  Fill(kMaxChangesPerRecord + 1, 7);
+  Fill(50'001, 7);
   EXPECT_EQ(Delete("k", "l"), v1::TENANT_ERROR_NONE);
   EXPECT_TRUE(keyspace().keys().empty());
 }

@@ -56,13 +56,11 @@ TEST_F(TenantOriginsTest, SnapshotsKeepThemAndBackupsDoNot) {
   EXPECT_EQ(backup.FindByName("app")->keyspace.oldest_retained(), keyspace().revision());
 }
 
-TEST_F(TenantOriginsTest, ADowngradeDropsThemAndNoneAreWrittenAfterIt) {
+TEST_F(TenantOriginsTest, AReplayedDowngradeDropsThem) {
   TrimTo(4);
-  EXPECT_EQ(MetadataLevelInUse(world_.image()), kTenantsLevel);
-  world_.Apply(BootstrapRecords(kTenantsLevel));
-  ASSERT_EQ(Put("a", "later"), v1::TENANT_ERROR_NONE);
+  world_.Apply(BootstrapRecords(11));  // as in the log of an earlier release
   EXPECT_TRUE(keyspace().origins().empty());
-  EXPECT_EQ(keyspace().changes().size(), 4U);
+  EXPECT_EQ(keyspace().changes().size(), 3U);
   EXPECT_EQ(Reload(world_.shared_image())->StateHash(), world_.image().StateHash());
 }
 

@@ -164,9 +164,6 @@ void CheckSettings(const MetadataImage& image) {
   int32_t level = kMinMetadataLevel;
   ImageCursor cursor(std::make_shared<const MetadataImage>(image), Audience::kControllers);
   for (v1::MetadataRecord record; cursor.Next(record); record.Clear()) {
-    if (record.has_lock_number()) {
-      record.mutable_lock_number()->clear_longest_ttl_ms();  // a downgrade drops it
-    }
     level = std::max(level, MinMetadataLevel(record));
   }
   ASSERT_EQ(MetadataLevelInUse(image), level);

@@ -305,8 +305,7 @@ TEST_F(QuorumTest, RaisesTheMetadataLevelOnlyWhenEveryVoterHasSaidThatItKnowsIt)
   EXPECT_EQ(LeaderNode().committed_image()->features().metadata_level(), kMaxMetadataLevel);
 }
 
-TEST_F(QuorumTest, DoesNotRaiseTheMetadataLevelBeyondAVoterOfAnOlderRelease) {
-  cluster.base_config.controller.bootstrap_metadata_level = kMinMetadataLevel;
+TEST_F(QuorumTest, RefusesAMetadataLevelThatAVoterOfAnOlderReleaseLacks) {
   Begin();
   cluster.RunFor(seconds(1));
   raft::FetchRequest fetch;
@@ -320,7 +319,6 @@ TEST_F(QuorumTest, DoesNotRaiseTheMetadataLevelBeyondAVoterOfAnOlderRelease) {
   LeaderNode().HandleRaftRequest(cluster.now, fetch, [](const raft::RaftResponse&) {});
   // Nothing in between: the real one would say what it knows with its next request.
   EXPECT_EQ(RaiseMetadataLevel().reason(), "INVALID_UPDATE_VERSION");
-  EXPECT_EQ(LeaderNode().committed_image()->features().metadata_level(), kMinMetadataLevel);
   cluster.RunFor(seconds(1));
   EXPECT_EQ(RaiseMetadataLevel().reason(), "") << "it was upgraded";
 }
