@@ -99,6 +99,10 @@ std::string ScramServerSignature(const v1::UserScramCredentialRecord& stored,
   return Hmac(HashOf(stored.mechanism()), stored.server_key(), transcript);
 }
 
+std::string HmacSha256(const std::string& key, const std::string& text) {
+  return Hmac(EVP_sha256(), key, text);
+}
+
 bool IsSamePassword(const std::string& expected, const std::string& given) {
   return expected.size() == given.size() &&
          CRYPTO_memcmp(expected.data(), given.data(), given.size()) == 0;

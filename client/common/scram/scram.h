@@ -27,6 +27,8 @@ bool IsScramProof(const v1::UserScramCredentialRecord& stored, const std::string
                   const std::string& proof);
 std::string ScramServerSignature(const v1::UserScramCredentialRecord& stored,
                                  const std::string& transcript);
+// Returns the 32 bytes of the HMAC-SHA-256 of `text`.
+std::string HmacSha256(const std::string& key, const std::string& text);
 // Compares two passwords in a time that depends only on their lengths.
 bool IsSamePassword(const std::string& expected, const std::string& given);
 

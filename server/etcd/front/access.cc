@@ -38,13 +38,10 @@ std::string SignToken(const tenants::Tenant& tenant, const v1::TenantBinding& bi
                       int64_t expiry_s) {
   const std::string claims =
       fmt::format("{}.{}.", absl::WebSafeBase64Escape(binding.principal()), expiry_s);
-  // The signature of SCRAM is an HMAC under the server's key.
-  v1::UserScramCredentialRecord key;
-  key.set_mechanism(v1::SCRAM_MECHANISM_SHA_256);
-  key.set_server_key(tenant.settings->secret());
   const v1::TenantBinding::Password& password = binding.password();
-  return claims + absl::WebSafeBase64Escape(ScramServerSignature(
-                      key, claims + password.stored_key() + password.bcrypt()));
+  return claims +
+         absl::WebSafeBase64Escape(HmacSha256(tenant.settings->secret(),
+                                              claims + password.stored_key() + password.bcrypt()));
 }
 
 // A token never expires, so its expiry identifies the issuing tenant instead. A further field would

@@ -18,23 +18,25 @@ bool IsBcryptPassword(const std::string& hash, const std::string& password) {
          IsSamePassword(hash, computed);
 }
 
+bool IsStoredPassword(const v1::TenantBinding::Password& stored, const std::string& password) {
+  if (!stored.bcrypt().empty()) {
+    return IsBcryptPassword(stored.bcrypt(), password);
+  }
+  const ScramKeys keys =
+      DeriveScramKeys(v1::SCRAM_MECHANISM_SHA_256, password, stored.salt(), stored.iterations());
+  return IsSamePassword(stored.stored_key(), keys.stored_key);
+}
+
 }  // namespace
 
 bool PasswordVerifier::Verify(const v1::TenantBinding::Password& stored,
                               const std::string& password) {
   constexpr size_t kMaxVerified = 10'000;
-  v1::UserScramCredentialRecord scram;
-  scram.set_mechanism(v1::SCRAM_MECHANISM_SHA_256);
-  scram.set_iterations(stored.iterations());
-  scram.set_salt(stored.salt());
-  scram.set_stored_key(stored.stored_key());
-  scram.set_server_key(stored.SerializeAsString());
-  std::string digest = ScramServerSignature(scram, password);
+  std::string digest = HmacSha256(stored.SerializeAsString(), password);
   if (verified_.contains(digest)) {
     return true;
   }
-  if (stored.bcrypt().empty() ? !IsScramPassword(scram, password)
-                              : !IsBcryptPassword(stored.bcrypt(), password)) {
+  if (!IsStoredPassword(stored, password)) {
     return false;
   }
   if (verified_.size() >= kMaxVerified) {
