@@ -4,6 +4,7 @@
 
 #include <limits>
 #include <optional>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -20,42 +21,38 @@ namespace {
 
 constexpr size_t kMaxKnownTokens = 10'000;
 
+// The middle part of a token identifies the tenant that issued it. Members of 0.7 read it as an
+// expiry time in seconds, so all marks are far in the future. Their own tokens have the highest.
+constexpr int64_t kNoIssuer = std::numeric_limits<int64_t>::max();
+constexpr int64_t kIssuerMarks = int64_t{1} << 60;
+
 struct TokenClaims {
   std::string principal;
-  int64_t expiry_s = 0;
+  int64_t issuer = kNoIssuer;
 };
 
+int64_t MarkOf(TenantId tenant) {
+  return kNoIssuer - 1 - static_cast<int64_t>(tenant.value() % kIssuerMarks);
+}
+
+// Returns nullopt if `token` does not have the form of our tokens.
 std::optional<TokenClaims> ParseToken(const std::string& token) {
   const std::vector<std::string> parts = absl::StrSplit(token, absl::MaxSplits('.', 2));
   TokenClaims claims;
-  const bool is_valid = parts.size() == 3 &&
-                        absl::WebSafeBase64Unescape(parts[0], &claims.principal) &&
-                        absl::SimpleAtoi(parts[1], &claims.expiry_s);
+  const bool is_valid =
+      parts.size() == 3 && absl::WebSafeBase64Unescape(parts[0], &claims.principal) &&
+      absl::SimpleAtoi(parts[1], &claims.issuer) && claims.issuer >= kNoIssuer - kIssuerMarks;
   return is_valid ? std::optional(std::move(claims)) : std::nullopt;
 }
 
 std::string SignToken(const tenants::Tenant& tenant, const v1::TenantBinding& binding,
-                      int64_t expiry_s) {
+                      int64_t issuer) {
   const std::string claims =
-      fmt::format("{}.{}.", absl::WebSafeBase64Escape(binding.principal()), expiry_s);
+      fmt::format("{}.{}.", absl::WebSafeBase64Escape(binding.principal()), issuer);
   const v1::TenantBinding::Password& password = binding.password();
   return claims +
          absl::WebSafeBase64Escape(HmacSha256(tenant.settings->secret(),
                                               claims + password.stored_key() + password.bcrypt()));
-}
-
-// A token never expires, so its expiry identifies the issuing tenant instead. A further field would
-// make the token invalid on members of 0.7.
-constexpr int64_t kLatestExpiry = std::numeric_limits<int64_t>::max();
-constexpr uint64_t kIssuerMarks = uint64_t{1} << 60;
-
-int64_t ExpiryOfIssuer(TenantId tenant) {
-  return kLatestExpiry - 1 - static_cast<int64_t>(tenant.value() % kIssuerMarks);
-}
-
-bool NamesIssuer(const TokenClaims& claims) {
-  return claims.expiry_s < kLatestExpiry &&
-         claims.expiry_s >= ExpiryOfIssuer(TenantId(kIssuerMarks - 1));
 }
 
 // Returns the user that the call's certificate names in `tenant`, or null.
@@ -71,7 +68,7 @@ std::string ClaimedPrincipalOf(const std::string& token) {
 }
 
 std::string Access::MakeToken(const tenants::Tenant& tenant, const v1::TenantBinding& binding) {
-  return SignToken(tenant, binding, ExpiryOfIssuer(tenant.id()));
+  return SignToken(tenant, binding, MarkOf(tenant.id()));
 }
 
 bool Access::HasForeignToken(const CallHead& head) const {
@@ -80,8 +77,8 @@ bool Access::HasForeignToken(const CallHead& head) const {
   if (owner == nullptr || !claims.has_value()) {
     return false;
   }
-  return NamesIssuer(*claims) ? claims->expiry_s != ExpiryOfIssuer(owner->id())
-                              : owner->FindBinding(claims->principal) == nullptr;
+  return claims->issuer != kNoIssuer ? claims->issuer != MarkOf(owner->id())
+                                     : owner->FindBinding(claims->principal) == nullptr;
 }
 
 bool Access::HasLeftMainPort(const CallHead& head, std::string_view principal) const {
@@ -123,26 +120,26 @@ absl::Status Access::CheckCertificate(const CallHead& head) const {
   return is_accepted ? absl::OkStatus() : ToStatus(Error::kPermissionDenied);
 }
 
-absl::Status Access::AdmitToken(const CallHead& head, int64_t wall_ms, Grant& grant) {
+absl::Status Access::AdmitToken(const CallHead& head, Grant& grant) {
   auto known = tokens_.find(head.token);
   if (known == tokens_.end()) {
-    const TokenClaims claims = ParseToken(head.token).value_or(TokenClaims());
-    const tenants::Tenant* tenant = TenantOfName(head.port, claims.principal);
-    const tenants::User* user = tenant == nullptr ? nullptr : tenant->users->Find(claims.principal);
+    const auto [principal, issuer] = ParseToken(head.token).value_or(TokenClaims());
+    const tenants::Tenant* tenant = TenantOfName(head.port, principal);
+    const tenants::User* user = tenant == nullptr ? nullptr : tenant->users->Find(principal);
     if (user == nullptr || user->password_version == 0 ||
-        !IsSamePassword(SignToken(*tenant, *user->binding, claims.expiry_s), head.token)) {
+        !IsSamePassword(SignToken(*tenant, *user->binding, issuer), head.token)) {
       return ToStatus(Error::kInvalidAuthToken);
     }
     if (tokens_.size() >= kMaxKnownTokens) {
       tokens_.clear();
     }
-    const KnownToken added{tenant->id(), claims.principal, user->password_version, claims.expiry_s};
+    const KnownToken added{tenant->id(), principal, user->password_version};
     known = tokens_.emplace(head.token, added).first;
   }
   const KnownToken& token = known->second;
   const tenants::Tenant* tenant = TenantOfName(head.port, token.principal);
   const tenants::User* user = tenant == nullptr ? nullptr : tenant->users->Find(token.principal);
-  if (user == nullptr || tenant->id() != token.tenant || token.expiry_s <= wall_ms / 1'000) {
+  if (user == nullptr || tenant->id() != token.tenant) {
     return ToStatus(Error::kInvalidAuthToken);
   }
   grant.tenant = token.tenant;
@@ -172,11 +169,11 @@ absl::Status Access::AdmitWithoutToken(const CallHead& head, Grant& grant) const
   return absl::OkStatus();
 }
 
-absl::StatusOr<Grant> Access::Admit(const CallHead& head, int64_t wall_ms, bool is_current) {
+absl::StatusOr<Grant> Access::Admit(const CallHead& head, bool is_current) {
   KVORUM_RETURN_IF_ERROR(CheckCertificate(head));
   Grant grant = Grant::WithoutTenant(head);
   if (!head.token.empty() && IsAuthenticationOn(head.port)) {
-    KVORUM_RETURN_IF_ERROR(AdmitToken(head, wall_ms, grant));
+    KVORUM_RETURN_IF_ERROR(AdmitToken(head, grant));
   } else if (!head.token.empty() && HasForeignToken(head)) {
     return ToStatus(Error::kInvalidAuthToken);
   } else if (!head.token.empty() && !is_current && ParseToken(head.token).has_value()) {

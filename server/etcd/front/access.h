@@ -49,7 +49,7 @@ class Access {
   explicit Access(const Member& member) : member_(member) {}
 
   // If the image may be out of date, a refusal must be decided again with `is_current`.
-  absl::StatusOr<Grant> Admit(const CallHead& head, int64_t wall_ms, bool is_current);
+  absl::StatusOr<Grant> Admit(const CallHead& head, bool is_current);
   // Returns OK if the newest image still admits the caller.
   absl::Status Check(const Grant& grant, bool writes) const;
   // The same for an open stream, which outlasts a change of the password through the Auth service.
@@ -81,10 +81,9 @@ class Access {
     TenantId tenant = kNoTenant;
     std::string principal;
     uint64_t password_version = 0;
-    int64_t expiry_s = 0;  // tokens of Kvorum 0.6 have one
   };
 
-  absl::Status AdmitToken(const CallHead& head, int64_t wall_ms, Grant& grant);
+  absl::Status AdmitToken(const CallHead& head, Grant& grant);
   absl::Status AdmitWithoutToken(const CallHead& head, Grant& grant) const;
   absl::Status ExplainDenial(const CallHead& head) const;
   absl::Status CheckVersion(const Grant& grant, bool writes, uint64_t password_version) const;

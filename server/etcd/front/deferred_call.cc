@@ -66,8 +66,7 @@ class DeferredCall final : public FrontCall, private CallSink {
   }
 
   void Decide() {
-    absl::StatusOr<Grant> admitted =
-        context().access.Admit(head_, context().host.ReadClock().wall_ms, /*is_current=*/true);
+    absl::StatusOr<Grant> admitted = context().access.Admit(head_, /*is_current=*/true);
     if (!admitted.ok()) {
       Refuse(admitted.status());
       return;

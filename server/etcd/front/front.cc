@@ -138,7 +138,7 @@ std::shared_ptr<Call> Front::Open(CallHead head, CallSink& sink) {
     return context_->open(head, Grant::WithoutTenant(head), sink);
   }
   const bool is_public = head.token.empty() && NeedsNoLogin(head.method);
-  absl::StatusOr<Grant> grant = context_->access.Admit(head, now.wall_ms, /*is_current=*/is_public);
+  absl::StatusOr<Grant> grant = context_->access.Admit(head, /*is_current=*/is_public);
   if (grant.ok()) {
     return context_->open(head, *std::move(grant), sink);
   }
