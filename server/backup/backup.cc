@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/metadata/kafka_features.h"
@@ -13,24 +14,13 @@
 #include "server/metadata/tenants/tenant.h"
 
 namespace kvorum::backup {
-namespace {
-
-std::string HexOf(std::string_view bytes) {
-  std::string text;
-  for (const char byte : bytes) {
-    text += fmt::format("{:02x}", static_cast<unsigned char>(byte));
-  }
-  return text;
-}
-
-}  // namespace
 
 v1::BackupSummary Summarize(const Backup& backup) {
   const MetadataImage& image = *backup.image;
   v1::BackupSummary summary;
   *summary.mutable_head() = backup.head;
   summary.set_state_hash(fmt::format("{:016x}", backup.head.state_hash()));
-  summary.set_digest(HexOf(backup.digest));
+  summary.set_digest(absl::BytesToHexString(backup.digest));
   summary.set_size_bytes(backup.size_bytes);
   const auto count = [](size_t size) { return static_cast<int64_t>(size); };
   summary.set_topics(count(image.topics().by_id.size()));

@@ -3,10 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_replace.h"
 #include "server/base/overloaded.h"
 #include "server/metadata/acls/caller.h"
 #include "server/metadata/common/make_change.h"
@@ -30,10 +31,9 @@ std::string WithoutType(const std::string& value, std::string_view type) {
   return value.starts_with(type) ? value.substr(type.size()) : value;
 }
 
-std::string Lower(std::string text) {
-  std::transform(text.begin(), text.end(), text.begin(),
-                 [](char c) { return c == '_' ? '-' : static_cast<char>(std::tolower(c)); });
-  return text;
+// Turns "CLIENT_QUOTA" into "client-quota".
+std::string KebabCase(const std::string& text) {
+  return absl::StrReplaceAll(absl::AsciiStrToLower(text), {{"_", "-"}});
 }
 
 std::string BindingLogText(const v1::AclBinding& acl) {
@@ -92,9 +92,9 @@ ThingChange DescribeChange(const v1::MetadataRecord& record, TopicNameOf topic_n
 }
 
 std::string ToLogText(const ThingChange& change) {
-  std::string text =
-      fmt::format("{} {}", Lower(WithoutType(ThingChange::Effect_Name(change.effect()), "EFFECT_")),
-                  Lower(WithoutType(v1::ThingKind_Name(change.kind()), "THING_KIND_")));
+  std::string text = fmt::format(
+      "{} {}", KebabCase(WithoutType(ThingChange::Effect_Name(change.effect()), "EFFECT_")),
+      KebabCase(WithoutType(v1::ThingKind_Name(change.kind()), "THING_KIND_")));
   if (change.kind() == v1::THING_KIND_ACL) {
     text += " id=" + change.name();
   } else {

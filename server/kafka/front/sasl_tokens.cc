@@ -4,22 +4,12 @@
 #include <vector>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/str_split.h"
 
 namespace kvorum::kafka {
 namespace {
 
 constexpr size_t kMaxTokenBytes = 4'096;
-
-// Returns no parts if the token is too long.
-std::vector<std::string_view> SplitToken(std::string_view token, char separator) {
-  std::vector<std::string_view> parts;
-  for (size_t begin = 0; begin <= token.size() && token.size() <= kMaxTokenBytes;) {
-    const size_t end = std::min(token.find(separator, begin), token.size());
-    parts.push_back(token.substr(begin, end - begin));
-    begin = end + 1;
-  }
-  return parts;
-}
 
 // Returns the value of an attribute such as "n=alice", or nullopt if it is empty or has another
 // key.
@@ -55,16 +45,22 @@ std::optional<std::string> NameOf(std::string_view attribute, char key) {
 }  // namespace
 
 std::optional<PlainToken> ParsePlain(std::string_view token) {
-  const std::vector<std::string_view> parts = SplitToken(token, '\0');
+  if (token.size() > kMaxTokenBytes) {
+    return std::nullopt;
+  }
+  const std::vector<std::string> parts = absl::StrSplit(std::string(token), '\0');
   if (parts.size() != 3 || parts[1].empty() || parts[2].empty() ||
       (!parts[0].empty() && parts[0] != parts[1])) {
     return std::nullopt;
   }
-  return PlainToken{std::string(parts[1]), std::string(parts[2])};
+  return PlainToken{parts[1], parts[2]};
 }
 
 std::optional<ScramFirstToken> ParseScramFirst(std::string_view token) {
-  const std::vector<std::string_view> parts = SplitToken(token, ',');
+  if (token.size() > kMaxTokenBytes) {
+    return std::nullopt;
+  }
+  const std::vector<std::string> parts = absl::StrSplit(std::string(token), ',');
   if (parts.size() < 4 || (parts[0] != "n" && parts[0] != "y") ||
       std::find(parts.begin(), parts.end(), "tokenauth=true") != parts.end()) {
     return std::nullopt;
@@ -81,7 +77,10 @@ std::optional<ScramFirstToken> ParseScramFirst(std::string_view token) {
 }
 
 std::optional<ScramFinalToken> ParseScramFinal(std::string_view token) {
-  const std::vector<std::string_view> parts = SplitToken(token, ',');
+  if (token.size() > kMaxTokenBytes) {
+    return std::nullopt;
+  }
+  const std::vector<std::string> parts = absl::StrSplit(std::string(token), ',');
   if (parts.size() < 3) {
     return std::nullopt;
   }

@@ -2,7 +2,10 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <map>
+
+#include "absl/strings/str_split.h"
 
 namespace kvorum::kafka {
 namespace {
@@ -376,21 +379,12 @@ std::string UseOf(const PropertyRule& rule) {
   return std::string(rule.detail.empty() ? "Kvorum behaves like Kafka's own class" : rule.detail);
 }
 
-std::vector<std::string_view> SplitWords(std::string_view text) {
-  std::vector<std::string_view> words;
-  while (!text.empty()) {
-    words.push_back(text.substr(0, text.find(' ')));
-    text.remove_prefix(std::min(words.back().size() + 1, text.size()));
-  }
-  return words;
-}
-
 const PropertyRule* FindPropertyRule(std::string_view name) {
   static const auto by_name = [] {
-    std::map<std::string_view, const PropertyRule*> rules;
+    std::map<std::string, const PropertyRule*, std::less<>> rules;
     for (const PropertyRule& rule : kPropertyRules) {
-      for (const std::string_view one : SplitWords(rule.names)) {
-        rules[one] = &rule;
+      for (const auto one : absl::StrSplit(std::string(rule.names), ' ')) {
+        rules[std::string(one)] = &rule;
       }
     }
     return rules;

@@ -42,9 +42,6 @@ std::span<const PropertyRule> PropertyRules();
 // Returns what `kvorumd kafka start` does with the rule's properties.
 std::string UseOf(const PropertyRule& rule);
 
-// Splits a list of the table at its spaces.
-std::vector<std::string_view> SplitWords(std::string_view text);
-
 // `name` has no listener prefix. Returns null if Kafka does not know the name.
 const PropertyRule* FindPropertyRule(std::string_view name);
 

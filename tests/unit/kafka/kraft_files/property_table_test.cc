@@ -9,6 +9,8 @@
 #include <fstream>
 #include <sstream>
 
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "server/config/settings.h"
 #include "tests/support/source_path.h"
 
@@ -64,7 +66,7 @@ TEST(PropertyTableTest, MatchesTheReferencePage) {
     for (const PropertyRule& rule : PropertyRules()) {
       if (std::count(section.uses.begin(), section.uses.end(), rule.use) > 0) {
         page += fmt::format(
-            "| `{}` | {} |\n", fmt::join(SplitWords(rule.names), "`, `"),
+            "| `{}` | {} |\n", absl::StrJoin(absl::StrSplit(std::string(rule.names), ' '), "`, `"),
             rule.builtin_class.empty() ? UseOf(rule) : fmt::format("`{}`", rule.builtin_class));
       }
     }
@@ -80,12 +82,13 @@ TEST(PropertyTableTest, MatchesTheReferencePage) {
 
 TEST(PropertyTableTest, EachNameHasOneRuleAndEachSettingExists) {
   for (const PropertyRule& rule : PropertyRules()) {
-    for (const std::string_view name : SplitWords(rule.names)) {
+    const std::vector<std::string> names = absl::StrSplit(std::string(rule.names), ' ');
+    for (const std::string& name : names) {
       EXPECT_EQ(FindPropertyRule(name), &rule) << name;
     }
     if (!rule.setting.empty()) {
       EXPECT_NE(FindSetting(rule.setting), nullptr) << rule.setting;
-      EXPECT_EQ(SplitWords(rule.names).size(), 1) << rule.names;
+      EXPECT_FALSE(rule.names.contains(' ')) << rule.names;
     }
   }
 }
