@@ -37,7 +37,7 @@ std::string LimitScopeText(v1::EntryLimitsRecord::Scope scope, const std::string
   return scope == v1::EntryLimitsRecord::SCOPE_STORE ? "store" : "each namespace";
 }
 
-// A limit is 0 if it is not set, or if an older controller does not report it.
+// A limit is 0 if it is not set.
 std::string EntryLimitText(int64_t limit) { return limit > 0 ? CountText(limit) : "-"; }
 
 std::vector<std::string> NamespaceRow(std::string label, const NamespaceList::Namespace& use) {

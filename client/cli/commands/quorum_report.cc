@@ -185,54 +185,6 @@ auto Knowledge(const v1::DescribeQuorumResponse& answer) {
                     -answer.header().node_id());
 }
 
-// Computes the fault tolerance from the voters' fetch times if the leader runs an early release
-// that does not report it. A rolling upgrade needs the number while such a controller leads.
-void CountToleranceIfUntold(v1::DescribeQuorumResponse& answer) {
-  if (!answer.active_controller() || answer.has_failures_tolerated_now() ||
-      answer.voters().empty()) {
-    return;
-  }
-  int heard = 0;
-  for (v1::ReplicaStatus& voter : *answer.mutable_voters()) {
-    const int64_t age_ms = voter.last_fetch_age_ms();
-    voter.set_last_heard_age_ms(age_ms);
-    heard += age_ms >= 0 && age_ms <= kFetchCountsFor.count() ? 1 : 0;
-  }
-  answer.set_failures_tolerated_now(heard - (answer.voters_size() / 2 + 1));
-}
-
-// Returns true if the answering controller is loading. Releases up to 0.5 do not report that, but
-// their applied position shows at least the loading of a snapshot.
-bool IsLoading(const v1::DescribeQuorumResponse& own) {
-  return own.header().applied().offset() < own.latest_snapshot_end() ||
-         std::ranges::any_of(
-             own.voters(),
-             [&own](const v1::ReplicaStatus& voter) {
-               return voter.node_id() == own.header().node_id() && voter.loading();
-             });
-}
-
-// Copies each controller's own loading state into the leader's view, because during an upgrade the
-// leader can run a release that does not report it.
-void ShareLoadingStates(std::vector<ControllerReply>& controllers) {
-  std::map<int32_t, bool> is_loading;
-  for (const ControllerReply& word : controllers) {
-    if (word.answer.has_value()) {
-      is_loading[word.answer->header().node_id()] = IsLoading(*word.answer);
-    }
-  }
-  for (ControllerReply& word : controllers) {
-    if (!word.answer.has_value() || !word.answer->active_controller()) {
-      continue;
-    }
-    for (v1::ReplicaStatus& voter : *word.answer->mutable_voters()) {
-      if (const auto own = is_loading.find(voter.node_id()); own != is_loading.end()) {
-        voter.set_loading(own->second);
-      }
-    }
-  }
-}
-
 // Returns true if the leader's view of a voter may be about to change. `elapsed` is the time since
 // the controllers were first asked.
 bool IsUnsettled(const QuorumReport& report, std::chrono::milliseconds elapsed) {
@@ -290,11 +242,10 @@ void QuorumReport::Add(std::vector<ControllerReply> controllers) {
   std::move(controllers.begin(), controllers.end(), std::back_inserter(controllers_));
   leader_ = nullptr;
   newest_ = nullptr;
-  for (ControllerReply& word : controllers_) {
+  for (const ControllerReply& word : controllers_) {
     if (!word.answer.has_value()) {
       continue;
     }
-    CountToleranceIfUntold(*word.answer);
     const v1::DescribeQuorumResponse& answer = *word.answer;
     if (answer.active_controller() &&
         (leader_ == nullptr || Knowledge(answer) > Knowledge(*leader_))) {
@@ -305,7 +256,6 @@ void QuorumReport::Add(std::vector<ControllerReply> controllers) {
     }
   }
   newest_ = leader_ == nullptr ? newest_ : leader_;
-  ShareLoadingStates(controllers_);
 }
 
 void QuorumReport::Replace(const ControllerReply& word) {

@@ -16,7 +16,7 @@ Request WithTenantOptions(const CommandContext& context, Request request) {
   return request;
 }
 
-// Controllers before 0.7 ignore ports, roles and partial changes of bindings, and report no port.
+// For options that a leader of 0.7 ignores during a rolling upgrade.
 inline constexpr char kOldControllersText[] =
     "the leader is too old for these options, and ignores them. Upgrade all controllers, and run "
     "the command again";

@@ -68,23 +68,10 @@ ExitCode RunTenantCreate(const CommandContext& context, const TenantArgs& args) 
     return context.Refuse(port.why + change.why);
   }
   *request.mutable_port() = *port.value;
-  const bool needs_new_leader = port.value->ByteSizeLong() > 0 || change.value->is_root() ||
-                                change.value->accepts_certificate();
-  if (needs_new_leader && !args.principal().empty()) {
+  if (!args.principal().empty()) {
     *request.add_changes() = *change.value;
-  } else if (!args.principal().empty()) {
-    v1::TenantBinding& binding = *request.add_bindings();
-    binding.set_principal(args.principal());
-    binding.set_read_only(change.value->read_only());
-    if (change.value->has_password()) {
-      *binding.mutable_password() = change.value->password();
-    }
   }
   const auto answer = context.client->CreateTenant(WithTenantOptions(context, request));
-  if (answer.ok() && (needs_new_leader || args.limits.has_keep_history_ms()) &&
-      !answer->tenant().has_port()) {
-    return context.Refuse(kOldControllersText, ExitCode::kFailed);
-  }
   // The reason is the same if the principal or the port belongs to another tenant.
   if (args.may_be_done && !answer.ok() && answer.error().reason == v1::DUPLICATE_RESOURCE &&
       FindTenant(context, args.name).ok()) {
@@ -117,10 +104,6 @@ ExitCode RunTenantAlter(const CommandContext& context, const TenantArgs& args) {
   *request.mutable_limits() = args.limits;
   *request.mutable_port() = *port.value;
   const auto answer = context.client->AlterTenant(WithTenantOptions(context, request));
-  if (answer.ok() && (sets_port || args.limits.has_keep_history_ms()) &&
-      !answer->tenant().has_port()) {
-    return context.Refuse(kOldControllersText, ExitCode::kFailed);
-  }
   const bool sets_limits = args.limits.ByteSizeLong() > 0;
   const std::string done = Format("{} the {} of tenant {}", context.dry_run ? "would set" : "set",
                                   !sets_port    ? "limits"
@@ -150,8 +133,8 @@ ExitCode RunTenantBind(const CommandContext& context, const TenantArgs& args) {
     return FinishTenantWrite(context, answer, "");
   }
   const v1::TenantInfo::Binding* bound = FindTenantBinding(answer->tenant(), args.principal());
-  if (bound == nullptr || !answer->tenant().has_port()) {
-    return context.Refuse(kOldControllersText, ExitCode::kFailed);
+  if (bound == nullptr) {
+    return context.Refuse("the leader's answer lacks the binding", ExitCode::kFailed);
   }
   return FinishTenantWrite(
       context, answer,

@@ -143,8 +143,8 @@ class TenantImporter {
       return is_known || recreates_ ? "" : kOldControllersText;
     }
     Reading<v1::ImportTenantRequest::Users> users = ImportedUsersOf(snapshot_);
-    if (!users.value || !tenant.has_port()) {
-      return users.value ? kOldControllersText : users.why;
+    if (!users.value) {
+      return users.why;
     }
     users_ = *std::move(users.value);
     return "";

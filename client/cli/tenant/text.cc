@@ -35,10 +35,6 @@ std::string TenantPrincipalsText(const v1::TenantInfo& tenant) {
          (count == 1 ? "" : fmt::format(" and {} more", count - 1));
 }
 
-std::string TenantPortText(const v1::TenantInfo& tenant) {
-  return tenant.has_port() ? tenant.port().port() : "shared";
-}
-
 std::string StrangerAccessText(const v1::TenantInfo& tenant) {
   switch (tenant.stranger_access()) {
     case v1::TENANT_STRANGER_ACCESS_NONE:
@@ -118,7 +114,7 @@ void PrintTenantTable(std::ostream& out, const v1::ListTenantsResponse& list) {
                CountText(tenant.key_count()), TenantSizeText(tenant.bytes()),
                TenantSizeText(tenant.limits().max_bytes()),
                fmt::format("{}%", TenantUsePercent(tenant)), TenantSizeText(tenant.history_bytes()),
-               CountText(tenant.lease_count()), TenantPortText(tenant), StrangerAccessText(tenant),
+               CountText(tenant.lease_count()), tenant.port().port(), StrangerAccessText(tenant),
                TenantPrincipalsText(tenant)});
   }
   table.Print(out);
@@ -135,7 +131,7 @@ void PrintTenantDetails(std::ostream& out, const v1::TenantInfo& tenant) {
   line("name:", tenant.name());
   line("id:", tenant.id());
   line("state:", TenantStateText(tenant));
-  line("port:", TenantPortText(tenant) +
+  line("port:", tenant.port().port() +
                     (tenant.port().client_ca().empty() ? "" : ", with its own client CA") +
                     (tenant.port().requires_certificate() ? ", requires a certificate" : ""));
   const auto authorities = tls::ParseCertificates(tenant.port().client_ca());

@@ -121,9 +121,7 @@ class ExitReporter {
         continue;
       }
       const auto response = Send(node, /*only_checks=*/true);
-      // The controllers up to release 0.5 authorize the call, and then refuse its option.
-      if (response.ok() || response.error().reason == v1::INVALID_REQUEST ||
-          HasEnded(response.error())) {
+      if (response.ok() || HasEnded(response.error())) {
         check = {.leader_epoch = leader_epoch};
       } else if (!std::exchange(check.has_warned, true)) {
         Warn(fmt::format("cannot end the lease of {} after a crash: {}", NameOf(node),

@@ -85,9 +85,7 @@ v1::HealthReport Assess(const v1::DescribeQuorumResponse& view, const Contacts& 
     // Without commits, no broker is fenced and no leader moves, so the metadata is out of date.
     SetState(kUnknown, kNoDataPlaneView, *report.mutable_data_plane());
   } else if (!view.has_data_plane()) {
-    SetState(kUnknown,
-             "The caller lacks DESCRIBE on the cluster, or the leader runs an earlier release.",
-             *report.mutable_data_plane());
+    SetState(kUnknown, "The caller lacks DESCRIBE on the cluster.", *report.mutable_data_plane());
   } else {
     AssessDataPlane(view.data_plane(), report);
   }
