@@ -215,7 +215,7 @@ func TestEachBatchedCallHasItsOwnResult(t *testing.T) {
 func TestCallsStayUnaryAfterARefusal(t *testing.T) {
 	refusal := status.Error(codes.Unimplemented, "unknown method")
 	for name, onPipeline := range map[string]func(writeStream) error{
-		"an older controller": func(writeStream) error { return refusal },
+		"no pipeline service": func(writeStream) error { return refusal },
 		"a follower": answerWrites(func(*v1.PutEntryRequest) *v1.PipelinedResult {
 			return reject(v1.ErrorReason_NOT_CONTROLLER, "other_node")
 		}),

@@ -94,7 +94,7 @@ func (c *call) invoke(ctx, life context.Context, request any) error {
 	failure := c.run()
 	if failure == nil {
 		c.client.notePosition(c.response)
-		return checkSelection(request, c.response)
+		return nil
 	}
 	// Only a controller's final answer settles the outcome of a lost attempt.
 	isSettled := failure.Reason != 0 && !failure.isRetriable && !failure.mayBeExecuted &&

@@ -227,7 +227,7 @@ func (k *leaseKeeper) receive(r *renewal) {
 	}
 	k.waitingSince, k.failures = time.Time{}, 0
 	k.table.apply(r)
-	k.isProven.Store(r.response.IsProven == nil || *r.response.IsProven)
+	k.isProven.Store(r.response.GetIsProven())
 	k.isFailing.Store(r.response.IsFailing)
 	k.isActive.Store(!r.response.IsFenced && !k.isStopping)
 	if r.request.Progress.IsStopping && !r.response.IsHandingOver {

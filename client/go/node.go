@@ -40,7 +40,7 @@ type NodeConfig struct {
 }
 
 // Node serves exclusive topics. No other node owns a partition while this one does. It has no
-// fixed id, its registration ends with its lease, and it needs metadata level 9.
+// fixed id, and its registration ends with its lease.
 type Node struct {
 	client     *Client
 	config     NodeConfig

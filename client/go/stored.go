@@ -6,9 +6,6 @@ import (
 	"math"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/protobuf/proto"
-
 	v1 "kvorum.invalid/kvorum.git/client/go/kvorumv1"
 )
 
@@ -23,17 +20,16 @@ func toPosition(p *v1.Position) Position {
 	return Position{p.GetGeneration(), p.GetEpoch(), p.GetOffset()}
 }
 
-// Stats is the history of a key since it was last created. An entry that was last written below
-// metadata level 10 counts as created by that write, and its times are zero.
+// Stats is the history of a key since it was last created. An entry that was last written before
+// release 0.5 counts as created by that write, and its times are zero.
 type Stats struct {
 	CreatedVersion    int64     // the version of the first write
 	WriteCount        int64     // 1 after the first write
 	Created, Modified time.Time // by the leader's clock
 }
 
-func toStats(stats *v1.EntryStats, version int64) Stats {
-	return Stats{cmp.Or(stats.GetCreatedVersion(), version), cmp.Or(stats.GetWriteCount(), 1),
-		toTime(stats.GetCreatedMs()), toTime(stats.GetModifiedMs())}
+func toStats(stats *v1.EntryStats) Stats {
+	return Stats{stats.GetCreatedVersion(), stats.GetWriteCount(), toTime(stats.GetCreatedMs()), toTime(stats.GetModifiedMs())}
 }
 
 func toTime(ms int64) time.Time {
@@ -52,7 +48,7 @@ type StoredEntry struct {
 }
 
 func storedFromResponse(e *v1.Entry) StoredEntry {
-	return StoredEntry{toEntry(e), toStats(e.GetStats(), e.GetVersion()), e.GetExpiresIn() != nil, e.GetExpiresIn().AsDuration()}
+	return StoredEntry{toEntry(e), toStats(e.GetStats()), e.GetExpiresIn() != nil, e.GetExpiresIn().AsDuration()}
 }
 
 func storedFromRecord(r *v1.EntryRecord) StoredEntry {
@@ -141,13 +137,9 @@ func (e Entries) Scan(ctx context.Context, keys Range, options ScanOptions) (Pag
 	if options.Limit < 0 || options.Limit > math.MaxInt32 {
 		return Page{}, invalidArgument("the limit is %d; use 1 to 10,000, or 0 for all entries", options.Limit)
 	}
-	request := &v1.ListEntriesRequest{Prefix: keys.Prefix, KeysOnly: options.KeysOnly}
-	selection := &v1.ListSelection{Start: keys.Start, End: keys.End, After: options.After,
-		Limit: int32(options.Limit), Reverse: options.Reverse, Delimiter: options.Delimiter}
-	if proto.Size(selection) > 0 {
-		request.Selection = selection
-	}
-	responses, err := e.readPages(ctx, request)
+	responses, err := e.readPages(ctx, &v1.ListEntriesRequest{Prefix: keys.Prefix, KeysOnly: options.KeysOnly,
+		Selection: &v1.ListSelection{Start: keys.Start, End: keys.End, After: options.After,
+			Limit: int32(options.Limit), Reverse: options.Reverse, Delimiter: options.Delimiter}})
 	var page Page
 	for _, response := range responses {
 		for _, entry := range response.Entries {
@@ -170,14 +162,4 @@ func (e Entries) Count(ctx context.Context, keys Range, delimiter string) (count
 		count += response.Count
 	}
 	return count, err
-}
-
-// checkSelection fails if an older controller has ignored the options of a list.
-func checkSelection(request, response any) error {
-	list, _ := request.(*v1.ListEntriesRequest)
-	if page, ok := response.(*v1.ListEntriesResponse); ok && page.Selection == nil && proto.Size(list.GetSelection()) > 0 {
-		return &Error{Code: codes.FailedPrecondition, Reason: Reason(v1.ErrorReason_UNSUPPORTED_VERSION),
-			Message: "the controller is too old for the options of this list; upgrade it"}
-	}
-	return nil
 }

@@ -117,13 +117,13 @@ func (t *Transaction) Commit(ctx context.Context) (Committed, error) {
 
 func toWriteResult(result *v1.OperationResult) WriteResult {
 	if put := result.GetPutEntry(); put != nil {
-		return WriteResult{Version: put.Version, Stats: toStats(put.Stats, put.Version)}
+		return WriteResult{Version: put.Version, Stats: toStats(put.Stats)}
 	}
 	if put := result.GetPutExpiringEntry(); put != nil {
-		return WriteResult{Version: put.Version, Stats: toStats(put.Stats, put.Version)}
+		return WriteResult{Version: put.Version, Stats: toStats(put.Stats)}
 	}
 	if put := result.GetUpdateEntry(); put != nil {
-		return WriteResult{Version: put.Version, Stats: toStats(put.Stats, put.Version)}
+		return WriteResult{Version: put.Version, Stats: toStats(put.Stats)}
 	}
 	return WriteResult{DeletedCount: result.GetDeleteEntries().GetDeletedCount()}
 }

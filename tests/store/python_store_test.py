@@ -1,15 +1,12 @@
 #!/usr/bin/env python3
-"""Tests the Python library's store API where the sorted map cannot: bad input, asyncio, outages and older controllers.
+"""Tests the Python library's store API where the sorted map cannot: bad input, asyncio and outages.
 
 Usage: python_store_test.py BIN_DIR
 """
 import asyncio
 import sys
 import unittest
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-
-import grpc
 
 from harness import CALL_TIMEOUT_S, TOP, Quorum
 
@@ -62,30 +59,6 @@ class RealTest(unittest.TestCase):
         self.assertIn("no leader is reachable", "".join(logs.output))
         with self.assertLogs("kvorum"), client.watch_batches("a") as batches:
             self.assertTrue(next(batches).may_be_stale)
-
-
-class OlderController(grpc.GenericRpcHandler):
-    """Ignores the selection of a list."""
-
-    def service(self, details):
-        handler = getattr(self, details.method.rpartition("/")[2].lower(), None)
-        return handler and grpc.unary_unary_rpc_method_handler(handler)
-
-    def list(self, _request, _context):
-        return v1.ListEntriesResponse(entries=[{"key": "a1", "version": 5}, {"key": "a2"}]).SerializeToString()
-
-
-class OlderControllerTest(unittest.TestCase):
-    def test_an_ignored_selection_is_an_error(self):
-        server = grpc.server(ThreadPoolExecutor(2), [OlderController()])
-        client = self.enterContext(kvorum.Client(f"127.0.0.1:{server.add_insecure_port('127.0.0.1:0')}"))
-        server.start()
-        self.addCleanup(server.stop, None)
-        self.assertRaisesRegex(kvorum.CallError, "UNSUPPORTED_VERSION", client.scan, "a", limit=1)
-        self.assertRaisesRegex(kvorum.CallError, "UNSUPPORTED_VERSION", client.count, "a")
-        page = client.scan("a")
-        self.assertEqual(page.entries[0], kvorum.StoredEntry("a1", version=5, created_version=5, write_count=1))
-        self.assertRaisesRegex(ValueError, "cannot be a condition", client.transaction().require_unchanged, page)
 
 
 if __name__ == "__main__":

@@ -78,8 +78,7 @@ ExitCode ShowChangedLimits(const CommandContext& context) {
   }
   if (!answer->has_store()) {
     return context.Refuse(
-        "the controller reports no limits, because you may not describe all entries, or because "
-        "it is too old",
+        "the controller reports no limits, because you may not describe all entries",
         ExitCode::kFailed);
   }
   NamespaceList limits = *answer;

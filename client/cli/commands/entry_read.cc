@@ -136,6 +136,9 @@ v1::ListEntriesRequest MakeEntryListRequest(const EntryListArgs& args) {
   selection.set_reverse(args.reverse);
   selection.set_delimiter(args.delimiter);
   selection.set_count_only(args.counts);
+  if (selection.ByteSizeLong() == 0) {
+    request.clear_selection();  // the JSON output would repeat it
+  }
   return request;
 }
 

@@ -87,7 +87,7 @@ std::string GenerationProblem(const QuorumReport& report, const v1::ResponseHead
              : "not of the leader's generation";
 }
 
-// Returns the leader's tenants. There are none if it is too old, or does not allow the call.
+// Returns the leader's tenants. There are none if it does not allow the call.
 v1::ListTenantsResponse TenantsOfLeader(const CommandContext& context, const QuorumReport& report) {
   for (const ControllerReply& word : report.controllers()) {
     if (word.answer.has_value() && &*word.answer == report.leader()) {

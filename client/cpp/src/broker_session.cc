@@ -324,10 +324,6 @@ void BrokerSession::Heartbeat() {
     return;
   }
   KeepHold();
-  if (response->wants_topics() && !options_.topics.empty()) {
-    // If this fails, the next heartbeat asks again.
-    (void)client_.RegisterBroker(registration_, {options_.call_timeout, ""});
-  }
   const bool has_more_to_tell = NoteLogEnds(request, *response);
   const std::lock_guard<std::mutex> lock(mutex_);
   heartbeat_now_ = heartbeat_now_ || has_more_to_tell;

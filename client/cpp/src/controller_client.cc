@@ -384,18 +384,7 @@ Result<v1::AwaitAppliedResponse> ControllerClient::AwaitApplied(v1::AwaitApplied
 
 Result<v1::ListEntriesResponse> ControllerClient::ListEntries(v1::ListEntriesRequest request,
                                                               const CallOptions& call) {
-  const bool has_selection = request.has_selection();
-  Result<v1::ListEntriesResponse> page =
-      Call(&v1::EntryService::Stub::List, std::move(request), call);
-  if (page.ok() && has_selection && !page->has_selection()) {
-    CallError error = LocalError(
-        grpc::StatusCode::FAILED_PRECONDITION,
-        "the controller is too old for a list with bounds, a limit, a reverse order, a delimiter "
-        "or a count; upgrade it");
-    error.reason = v1::UNSUPPORTED_VERSION;
-    return error;
-  }
-  return page;
+  return Call(&v1::EntryService::Stub::List, std::move(request), call);
 }
 
 Result<v1::DescribeQuorumResponse> ControllerClient::DescribeQuorumOfLeader(

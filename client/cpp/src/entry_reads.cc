@@ -8,8 +8,7 @@ void AppendEntryPage(const v1::ListEntriesRequest& request, const v1::ListEntrie
                      v1::ListEntriesResponse& all) {
   all.mutable_entries()->MergeFrom(page.entries());
   all.mutable_prefixes()->MergeFrom(page.prefixes());
-  // An older controller does not set the count.
-  all.set_count(all.count() + (page.has_selection() ? page.count() : page.entries_size()));
+  all.set_count(all.count() + page.count());
   all.set_next_after(page.next_after());
   if (page.has_selection()) {
     *all.mutable_selection() = page.selection();

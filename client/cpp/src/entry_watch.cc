@@ -20,14 +20,6 @@ v1::EntryRange WatchedRange(const std::string& name_space, const WatchOptions& o
   return range;
 }
 
-// Controllers from before level 5 ignore the range of the request.
-template <typename Record>
-bool IsInRange(const Record& record, const v1::EntryRange& range) {
-  return record.namespace_() == range.namespace_() &&
-         (range.exact() ? record.key() == range.prefix()
-                        : record.key().starts_with(range.prefix()));
-}
-
 // Converts batches into the events of an EntryListener. Used by the thread of one watch.
 class EventReporter {
  public:
@@ -168,9 +160,9 @@ std::optional<ApplyError> EntryWatch::OnCommit(const CommittedRecords& commit) {
 
 void EntryWatch::AddEvent(const v1::MetadataRecord& record, int64_t offset,
                           EntryBatch& batch) const {
-  if (record.has_entry() && IsInRange(record.entry(), range_)) {
+  if (record.has_entry()) {
     batch.events.push_back({EntryEvent::Type::kPut, StoredEntryOf(record.entry())});
-  } else if (record.has_remove_entry() && IsInRange(record.remove_entry(), range_)) {
+  } else if (record.has_remove_entry()) {
     batch.events.push_back(
         {EntryEvent::Type::kDelete, {.key = record.remove_entry().key(), .version = offset}});
   }

@@ -51,9 +51,6 @@ v1::ListEntriesRequest MakeListRequest(const ScanOptions& options, bool count_on
   selection.set_reverse(options.reverse);
   selection.set_delimiter(options.delimiter);
   selection.set_count_only(count_only);
-  if (selection.ByteSizeLong() == 0) {
-    request.clear_selection();  // so that an older controller can answer
-  }
   return request;
 }
 

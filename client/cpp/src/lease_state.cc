@@ -64,7 +64,7 @@ bool LeaseState::Apply(const Renewal& renewal, const v1::ClaimPartitionsResponse
   // The remaining tenth allows for a controller whose clock runs faster than this one.
   table.SetValidUntil(renewal.sent + terms_.lease * 9 / 10);
   ready_until_ = response.is_fenced() ? Time::min() : table.valid_until();
-  is_proven_ = response.is_proven() || !response.has_is_proven();
+  is_proven_ = response.is_proven();
   is_failing_ = response.is_failing();
   table.LoseIfExpired(now);
   lease_end_ = renewal.sent + terms_.lease;

@@ -56,8 +56,8 @@ Transaction& Transaction::RequireUnchanged(const EntryPage& page) {
     *request_.add_preconditions()->mutable_range() = *page.state;
   } else {
     Refuse(
-        "this page cannot be a condition, because it was read with a delimiter, without DESCRIBE "
-        "on its whole prefix, or from an older controller");
+        "this page cannot be a condition, because it was read with a delimiter, or without "
+        "DESCRIBE on its whole prefix");
   }
   return *this;
 }

@@ -60,8 +60,8 @@ class BatchWatch(EntryFeed[Batch]):
                                      may_be_stale=update is self._subscription._unconfirmed_end))
 
     def _event(self, record: v1.MetadataRecord, offset: int) -> BatchEvent | None:
-        if record.HasField("entry") and self._is_watched(record.entry):
+        if record.HasField("entry"):
             return BatchEvent("put", from_record(record.entry))
-        if record.HasField("remove_entry") and self._is_watched(record.remove_entry):
+        if record.HasField("remove_entry"):
             return BatchEvent("delete", StoredEntry(record.remove_entry.key, version=offset))
         return None

@@ -181,8 +181,6 @@ class BrokerSession(Scope):
         answer = await self._call(Methods.heartbeat, request)
         self._told_offset = request.applied_offset
         self.is_fenced, self.has_left = answer.is_fenced, is_leaving and answer.should_shutdown
-        if answer.wants_topics and self._registration.topics and not is_leaving:
-            await self._call(Methods.register_broker, self._registration)
         if not answer.wants_log_ends or self._log_ends is None:
             self._untold_log_ends = None
         elif untold is not None and not request.log_ends_are_told and leader_epoch == answer.header.leader_epoch:

@@ -53,8 +53,6 @@ class Caller(Methods):
         if self._batching and not pinned and first_s == ATTEMPT_S:
             plan.may_batch = may_batch(method.path, sent, len(plan.request))
         response = await self._send(method, plan)
-        if isinstance(request, v1.ListEntriesRequest):
-            _check_selection(request, response)
         propagation = _header(response).propagation
         while propagation.outcome == v1.Propagation.OUTCOME_LEADER_CHANGED and not pinned:
             ask = v1.AwaitAppliedRequest(cluster_id=sent.cluster_id, position=propagation.position, wait=wait.wait,
@@ -107,12 +105,6 @@ class Caller(Methods):
 def _close_dropped(endpoints: Endpoints) -> None:
     if endpoints.loop.begin_close(endpoints.close):
         warnings.warn(f"unclosed Kvorum client for {','.join(endpoints.configured)}", ResourceWarning)
-
-
-def _check_selection(request: v1.ListEntriesRequest, response: Any) -> None:
-    if request.selection.ByteSize() and not response.HasField("selection"):
-        raise CallError("FAILED_PRECONDITION", "the controller is too old for the options of this list; upgrade it",
-                        "UNSUPPORTED_VERSION")
 
 
 def _header(response: Any) -> v1.ResponseHeader:

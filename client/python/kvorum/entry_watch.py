@@ -34,7 +34,7 @@ class EntryFeed(Feed[T]):
 
     def __init__(self, client: Caller, request: v1.SubscribeRequest) -> None:
         super().__init__(client._loop)
-        self._timeout, self._range = client.timeout, request.filter.entries[0]
+        self._timeout = client.timeout
         self._subscription = Subscription(client, request)
         self._subscription._changed = self._changed
         self._items: deque[T] = deque()
@@ -42,11 +42,6 @@ class EntryFeed(Feed[T]):
     def _apply(self, update: Update) -> None:
         """Appends the items that result from `update`."""
         raise NotImplementedError
-
-    def _is_watched(self, record: v1.EntryRecord | v1.RemoveEntryRecord) -> bool:
-        """Checks the range again, because a controller of the first release ignores it."""
-        matches = record.key == self._range.prefix if self._range.exact else record.key.startswith(self._range.prefix)
-        return bool(matches and record.namespace == self._range.namespace)
 
     async def _run(self) -> None:
         await self._subscription._run()
@@ -116,8 +111,8 @@ class EntryWatch(EntryFeed[EntryEvent]):
             self._items += [event for key, event in sorted(self._known.items()) if before.get(key) != event]
 
     def _event(self, record: v1.MetadataRecord) -> EntryEvent | None:
-        if record.HasField("entry") and self._is_watched(entry := record.entry):
-            return EntryEvent("put", entry.key, entry.value, entry.version)
-        if record.HasField("remove_entry") and self._is_watched(record.remove_entry):
+        if record.HasField("entry"):
+            return EntryEvent("put", record.entry.key, record.entry.value, record.entry.version)
+        if record.HasField("remove_entry"):
             return EntryEvent("delete", record.remove_entry.key)
         return None

@@ -123,7 +123,7 @@ class LeaseState:
         table.set_incoming(_shard_sets(response.incoming), _shard_sets(response.standby))
         table.valid_until = renewal.sent + TRUSTED_SHARE * self._terms.lease
         self._ready_until = -math.inf if response.is_fenced else table.valid_until
-        self._is_proven = response.is_proven or not response.HasField("is_proven")
+        self._is_proven = response.is_proven
         self._is_failing = response.is_failing
         table.lose_if_expired(now)
         self._lease_end = renewal.sent + self._terms.lease

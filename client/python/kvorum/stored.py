@@ -12,7 +12,7 @@ from .snapshot import copy_of
 
 @dataclass(frozen=True, slots=True)
 class StoredEntry:
-    """An entry that was last written below metadata level 10 counts as created by that write, at time 0."""
+    """An entry that was last written before release 0.5 counts as created by that write, at time 0."""
 
     key: str
     value: bytes = b""
@@ -54,8 +54,8 @@ class Lookup:
 
 def from_response(entry: v1.Entry) -> StoredEntry:
     stats, expires = entry.stats, entry.HasField("expires_in")
-    return StoredEntry(entry.key, entry.value, entry.version, stats.created_version or entry.version,
-                       stats.write_count or 1, stats.created_ms, stats.modified_ms, expires,
+    return StoredEntry(entry.key, entry.value, entry.version, stats.created_version,
+                       stats.write_count, stats.created_ms, stats.modified_ms, expires,
                        entry.expires_in.seconds if expires else None, entry.lock_number)
 
 
@@ -109,10 +109,8 @@ async def scan(client: Caller, prefix: str = "", *, start: str = "", end: str = 
     """
     if limit is not None and limit < 1:
         raise ValueError(f"limit is {limit}; give a positive number, or None for all entries")
-    request = v1.ListEntriesRequest(namespace=namespace, prefix=prefix, keys_only=keys_only)
     selection = v1.ListSelection(start=start, end=end, after=after, limit=limit, reverse=reverse, delimiter=delimiter)
-    if selection.ByteSize():
-        request.selection.CopyFrom(selection)
+    request = v1.ListEntriesRequest(namespace=namespace, prefix=prefix, keys_only=keys_only, selection=selection)
     pages = await read_pages(client, request)
     states = [copy_of(page.state) for page in pages] if all(page.HasField("state") for page in pages) else None
     return Page([from_response(entry) for page in pages for entry in page.entries],

@@ -96,7 +96,7 @@ def _result_of(result: v1.OperationResult) -> WriteResult:
     if result.HasField("delete_entries"):
         return WriteResult(deleted_count=result.delete_entries.deleted_count)
     put = put_result(result)
-    return WriteResult(put.version, put.stats.created_version or put.version, put.stats.write_count or 1,
+    return WriteResult(put.version, put.stats.created_version, put.stats.write_count,
                        put.stats.created_ms, put.stats.modified_ms)
 
 

@@ -144,7 +144,6 @@ class FakeController {
   std::function<grpc::Status(const v1::PutEntryRequest&, v1::PutEntryResponse&)> on_put;
   std::function<grpc::Status(const v1::GetEntryRequest&, v1::GetEntryResponse&)> on_get;
   std::function<grpc::Status(const v1::GetEntriesRequest&, v1::GetEntriesResponse&)> on_get_many;
-  std::function<grpc::Status(const v1::ListEntriesRequest&, v1::ListEntriesResponse&)> on_list;
   std::function<grpc::Status(const v1::CommitRequest&, v1::CommitResponse&)> on_commit;
   std::function<grpc::Status(const v1::CreateTopicsRequest&, v1::CreateTopicsResponse&)>
       on_create_topics;
@@ -220,10 +219,6 @@ class FakeController {
     grpc::Status GetMany(Context*, const v1::GetEntriesRequest* request,
                          v1::GetEntriesResponse* response) override {
       return owner_.Answer(owner_.on_get_many, *request, *response);
-    }
-    grpc::Status List(Context*, const v1::ListEntriesRequest* request,
-                      v1::ListEntriesResponse* response) override {
-      return owner_.Answer(owner_.on_list, *request, *response);
     }
 
    private:

@@ -75,7 +75,6 @@ class ControllerClient {
   Result<v1::GetEntryResponse> GetEntry(v1::GetEntryRequest request, const CallOptions& call = {});
   Result<v1::DeleteEntryResponse> DeleteEntry(v1::DeleteEntryRequest request,
                                               const CallOptions& call = {});
-  // Fails with UNSUPPORTED_VERSION if the controller is too old to apply the request's selection.
   Result<v1::ListEntriesResponse> ListEntries(v1::ListEntriesRequest request,
                                               const CallOptions& call = {});
   Result<v1::ListEntryNamespacesResponse> ListEntryNamespaces(

@@ -12,8 +12,8 @@
 
 namespace kvorum::client {
 
-// An entry with its statistics. An entry that was last written below metadata.version 10, or comes
-// from an older controller, counts as created by that write, and its times are 0.
+// An entry with its statistics. An entry that was last written before release 0.5 counts as created
+// by that write, and its times are 0.
 struct StoredEntry {
   std::string key;
   std::string value;
@@ -69,8 +69,8 @@ struct EntryPage {
   std::vector<std::string> prefixes;  // each up to and including the delimiter
   v1::Position position;
   std::string next_after;  // empty if the range has no more items
-  // For Transaction::RequireUnchanged. It is absent after a scan with a delimiter, without DESCRIBE
-  // on the whole prefix, or from an older controller.
+  // For Transaction::RequireUnchanged. It is absent after a scan with a delimiter, or without
+  // DESCRIBE on the whole prefix.
   std::optional<v1::RangeState> state;
 };
 

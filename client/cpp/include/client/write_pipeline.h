@@ -25,7 +25,7 @@ class WritePipeline : public CallBatcher {
   using Writer = Caller;
 
   // Returns the status that a separate call would have had, and sets `result` if it is OK. Returns
-  // nullopt if the write was not executed and needs a separate call, as with an older controller.
+  // nullopt if the write was not executed and needs a separate call.
   // Blocks until `deadline` at most.
   std::optional<grpc::Status> Write(const std::shared_ptr<grpc::Channel>& channel,
                                     v1::PipelinedWrite write, TimePoint deadline,

@@ -50,18 +50,6 @@ public class StoreRequestTest {
   }
 
   @Test
-  public void listThatAnOlderControllerHasNotNarrowedIsRefused() {
-    node.answer(parse(ListEntriesResponse.class, "entries { key: 'a' version: 7 }"));
-    Page page = kv().scan(Range.prefix("a"));
-    assertEquals(7, page.entries().get(0).createdVersion());
-    assertEquals(1, page.entries().get(0).writeCount());
-    assertThrows(IllegalArgumentException.class, () -> kv().transaction().requireUnchanged(page));
-    assertEquals(ErrorReason.UNSUPPORTED_VERSION,
-        refusal(() -> kv().scan(Range.all().from("b"))).reason());
-    assertEquals(ErrorReason.UNSUPPORTED_VERSION, refusal(() -> kv().count(Range.all())).reason());
-  }
-
-  @Test
   public void eachKeyHasItsOwnResult() {
     node.answer(parse(GetEntriesResponse.class, """
         results { entry { key: 'a' } } results { status { code: 5 reason: 'UNKNOWN_KEY' } }

@@ -228,9 +228,6 @@ public final class BrokerSession implements AutoCloseable {
       return;
     }
     keepHold();
-    if (answer.getWantsTopics() && registration.getTopicsCount() > 0) {
-      attempt(() -> client.registerBroker(registration.build()));
-    }
     reportedOffset = request.getAppliedOffset();
     setState(epoch, answer.getIsFenced());
     Duration interval = options.heartbeatInterval;

@@ -15,7 +15,7 @@ public final class DeleteOptions {
     return this;
   }
 
-  /** Requires this {@link StoredEntry#writeCount}. Needs metadata.version 10. */
+  /** Requires this {@link StoredEntry#writeCount}. */
   public DeleteOptions expectedWrites(long count) {
     expectedWrites = count;
     return this;

@@ -82,7 +82,7 @@ final class EntryBatches implements MetadataListener {
   @Override
   public void onSnapshotRecords(List<MetadataRecord> records) {
     for (MetadataRecord record : records) {
-      if (isWatchedPut(record)) {
+      if (record.hasEntry()) {
         snapshot.put(record.getEntry().getKeyBytes(), putOf(record));
       }
     }
@@ -102,9 +102,9 @@ final class EntryBatches implements MetadataListener {
     for (int i = 0; i < commit.getRecordsCount(); i++) {
       MetadataRecord record = commit.getRecords(i);
       var removal = record.getRemoveEntry();
-      if (isWatchedPut(record)) {
+      if (record.hasEntry()) {
         events.add(putOf(record));
-      } else if (record.hasRemoveEntry() && matches(removal.getNamespace(), removal.getKey())) {
+      } else if (record.hasRemoveEntry()) {
         long version = commit.getOffsetsCount() == 0 ? commit.getFrom() + i : commit.getOffsets(i);
         events.add(new Batch.Event(
             EntryEvent.Type.DELETE, StoredEntry.deleted(removal.getKey(), version)));
@@ -119,17 +119,6 @@ final class EntryBatches implements MetadataListener {
   public synchronized void onFailure(Throwable cause) {
     failure = cause;
     notifyAll();
-  }
-
-  private boolean isWatchedPut(MetadataRecord record) {
-    return record.hasEntry()
-        && matches(record.getEntry().getNamespace(), record.getEntry().getKey());
-  }
-
-  // A controller of the first release ignores the range of the request.
-  private boolean matches(String namespace, String key) {
-    return namespace.equals(range.getNamespace())
-        && (range.getExact() ? key.equals(range.getPrefix()) : key.startsWith(range.getPrefix()));
   }
 
   private static Batch.Event putOf(MetadataRecord record) {

@@ -76,10 +76,8 @@ final class EntryReads {
   }
 
   private ListEntriesRequest.Builder requestOf(Range range, ListSelection.Builder options) {
-    var request = ListEntriesRequest.newBuilder().setNamespace(namespace).setPrefix(range.prefix());
-    ListSelection selection = options.setStart(range.start()).setEnd(range.end()).build();
-    // An older controller can serve a list without options.
-    return selection.getSerializedSize() == 0 ? request : request.setSelection(selection);
+    return ListEntriesRequest.newBuilder().setNamespace(namespace).setPrefix(range.prefix())
+        .setSelection(options.setStart(range.start()).setEnd(range.end()));
   }
 
   private List<ListEntriesResponse> readPages(ListEntriesRequest.Builder request) {
@@ -88,7 +86,7 @@ final class EntryReads {
         List<ListEntriesResponse> pages = new ArrayList<>();
         request.clearPage();
         while (true) {
-          ListEntriesResponse page = readPage(request.build());
+          ListEntriesResponse page = client.listEntries(request.build());
           pages.add(page);
           if (page.getPage().getNextPageToken().isEmpty()) {
             return pages;
@@ -101,14 +99,5 @@ final class EntryReads {
         }
       }
     }
-  }
-
-  private ListEntriesResponse readPage(ListEntriesRequest request) {
-    ListEntriesResponse response = client.listEntries(request);
-    if (request.hasSelection() && !response.hasSelection()) {
-      throw KvorumException.local(Code.FAILED_PRECONDITION, ErrorReason.UNSUPPORTED_VERSION,
-          "the controller is too old for the options of this list; upgrade the controllers");
-    }
-    return response;
   }
 }

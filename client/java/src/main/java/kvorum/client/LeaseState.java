@@ -135,7 +135,7 @@ final class LeaseState {
     table.loseIfExpired(now);
     leaseStart = renewal.sent;
     isUnfenced = !response.getIsFenced();
-    isProven = response.getIsProven() || !response.hasIsProven();
+    isProven = response.getIsProven();
     isFailing = response.getIsFailing();
     hasHandedOver |= request.getProgress().getIsStopping() && !response.getIsHandingOver();
     hasReleasedAll = request.getTopicsCount() == 0 && revoked.isEmpty();

@@ -17,7 +17,7 @@ public final class PutOptions {
 
   /**
    * Deletes the entry after at least this time, which does not pass while there is no leader. A
-   * later put replaces or clears it. Needs metadata.version 10.
+   * later put replaces or clears it.
    */
   public PutOptions ttl(Duration time) {
     ttl = time;
@@ -46,8 +46,7 @@ public final class PutOptions {
   }
 
   /**
-   * Requires this {@link StoredEntry#writeCount}, or for 0 that the key does not exist. Needs
-   * metadata.version 10.
+   * Requires this {@link StoredEntry#writeCount}, or for 0 that the key does not exist.
    */
   public PutOptions expectedWrites(long count) {
     expectedWrites = count;

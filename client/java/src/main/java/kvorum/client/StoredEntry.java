@@ -7,8 +7,8 @@ import kvorum.v1.EntryOuterClass.Entry;
 import kvorum.v1.Record.EntryRecord;
 
 /**
- * An entry and its history since it was created. An entry that was last written below
- * metadata.version 10 counts as created by that write, and its times are 0.
+ * An entry and its history since it was created. An entry that was last written before
+ * release 0.5 counts as created by that write, and its times are 0.
  *
  * @param createdVersion the version of the first write
  * @param writeCount 1 after the first write
@@ -31,13 +31,13 @@ public record StoredEntry(String key, ByteString value, long version, long creat
   }
 
   static StoredEntry of(Entry entry) {
-    var write = WriteResult.ofPut(entry.getVersion(), entry.getStats());
+    var stats = entry.getStats();
     Optional<Duration> expiresIn = entry.hasExpiresIn()
         ? Optional.of(Duration.ofSeconds(entry.getExpiresIn().getSeconds()))
         : Optional.empty();
-    return new StoredEntry(entry.getKey(), entry.getValue(), write.version(),
-        write.createdVersion(), write.writeCount(), write.createdMs(), write.modifiedMs(),
-        entry.hasExpiresIn(), expiresIn, entry.getLockNumber());
+    return new StoredEntry(entry.getKey(), entry.getValue(), entry.getVersion(),
+        stats.getCreatedVersion(), stats.getWriteCount(), stats.getCreatedMs(),
+        stats.getModifiedMs(), entry.hasExpiresIn(), expiresIn, entry.getLockNumber());
   }
 
   static StoredEntry of(EntryRecord entry) {

@@ -22,11 +22,8 @@ public record WriteResult(long version, long createdVersion, long writeCount, lo
     };
   }
 
-  /** {@code stats} is empty if the controller or the metadata version is older. */
   static WriteResult ofPut(long version, EntryStats stats) {
-    return stats.getWriteCount() == 0
-        ? new WriteResult(version, version, 1, 0, 0, 0)
-        : new WriteResult(version, stats.getCreatedVersion(), stats.getWriteCount(),
-            stats.getCreatedMs(), stats.getModifiedMs(), 0);
+    return new WriteResult(version, stats.getCreatedVersion(), stats.getWriteCount(),
+        stats.getCreatedMs(), stats.getModifiedMs(), 0);
   }
 }

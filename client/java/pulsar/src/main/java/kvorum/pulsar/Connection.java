@@ -15,7 +15,6 @@ import kvorum.client.Range;
 import kvorum.client.ScanOptions;
 import kvorum.client.SessionState;
 import kvorum.v1.Common.Position;
-import kvorum.v1.Feature.DescribeFeaturesRequest;
 import org.apache.pulsar.metadata.api.MetadataStoreException;
 import org.apache.pulsar.metadata.api.extended.SessionEvent;
 import org.slf4j.Logger;
@@ -27,7 +26,6 @@ import org.slf4j.LoggerFactory;
  */
 final class Connection implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Connection.class);
-  private static final int MIN_METADATA_VERSION = 10;
   private static final long REPAIR_PAUSE_MILLIS = 1000;
 
   final ControllerClient client;
@@ -51,7 +49,6 @@ final class Connection implements AutoCloseable {
     this.endpoints = endpoints;
     this.namespace = namespace;
     client = new ControllerClient(endpoints).withTimeout(timeout);
-    checkMetadataVersion();
     firstPosition = readPosition();
     session = openSession();
   }
@@ -107,16 +104,6 @@ final class Connection implements AutoCloseable {
   /** Ends the session of a connection that was never started. */
   void abandon() {
     session.close();
-  }
-
-  private void checkMetadataVersion() {
-    int level = client.describeFeatures(DescribeFeaturesRequest.getDefaultInstance())
-        .getFeaturesList().stream().filter(feature -> feature.getName().equals("metadata.version"))
-        .mapToInt(feature -> feature.getFinalizedLevel()).findFirst().orElse(0);
-    if (level < MIN_METADATA_VERSION) {
-      throw new IllegalStateException("the cluster has metadata.version " + level
-          + ", and Pulsar needs " + MIN_METADATA_VERSION + "; finish the cluster's upgrade");
-    }
   }
 
   Kvorum entries() {
