@@ -130,7 +130,7 @@ class Night:
     def provide_packages(self) -> None:
         """Provides the packages of a new release."""
         self.writer.resume()
-        for version in ("0.6.0", "0.7.0"):
+        for version in ("0.7.0", "0.8.0"):
             (machines.HOME / f"kvorum_{version}_amd64.deb").write_text(f"kvorum ({version})", encoding="utf-8")
 
     def recreate_topic(self) -> None:
