@@ -6,7 +6,7 @@ import tarfile
 import tempfile
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Iterator
+from typing import Iterator, Sequence
 
 from harness import Controllers, Process, Sandbox
 
@@ -51,13 +51,13 @@ class Controller(Sandbox, Controllers):
     names others.
     """
 
-    def __init__(self, bin_dir: Path, data_dir: Path, *more_listeners: str) -> None:
+    def __init__(self, bin_dir: Path, data_dir: Path, *more_listeners: str, flags: Sequence[str] = ()) -> None:
         identity = data_dir / "meta.properties"
         self.node_id = int(re.findall(r"node\.id=(\d+)", identity.read_text())[0]) if identity.exists() else 1
         self._data_dir = data_dir
         Sandbox.__init__(self)
         # The brokers in the data are not running, and fencing them would change the answers.
-        Controllers.__init__(self, self, bin_dir, [self.node_id], ["--broker-session-timeout-ms=600000"])
+        Controllers.__init__(self, self, bin_dir, [self.node_id], ["--broker-session-timeout-ms=600000", *flags])
         self.listeners.update({kind: {} for kind in more_listeners or ["kafka"]})
 
     def data_dir(self, node: int) -> Path:

@@ -14,6 +14,8 @@ from typing import Any, Iterator
 from harness import wait_for
 from programs import Controller, released_data
 
+TENANT_PORTS = "--etcd-tenant-ports=29371-29379"  # the data of b18b0da names two of them
+
 
 def post(address: str, path: str, body: dict[str, Any], token: str | None) -> dict[str, Any]:
     """Returns the response. That of a watch has the number of events that `body` asks for."""
@@ -34,6 +36,8 @@ def post(address: str, path: str, body: dict[str, Any], token: str | None) -> di
 
 def repeat(address: str, call: dict[str, Any]) -> dict[str, Any]:
     """Returns the answer in the recorded form, which has no remaining time and only the revision as its header."""
+    if "port" in call:  # a tenant's own
+        address = f"{address.rpartition(':')[0]}:{call['port']}"
     token = call["login"] and post(address, "auth/authenticate", call["login"], None).get("token", "refused")
     answer = post(address, call["path"], call["body"], token)
     answer.pop("TTL", None)
@@ -54,10 +58,12 @@ def differences(controller: Controller, calls: list[dict[str, Any]], ignored: di
 def main(bin_dir: str, released_dir: str) -> int:
     released, programs = Path(released_dir), Path(bin_dir)
     calls = json.loads((released / "tenants.json").read_text(encoding="utf-8"))
-    with released_data(released) as data, Controller(programs, data, "etcd") as controller:
+    flags = [TENANT_PORTS] if any("port" in call for call in calls) else []
+    with released_data(released) as data, Controller(programs, data, "etcd", flags=flags) as controller:
         found = list(differences(controller, calls, {}))
     # A restore raises the revision and keeps no history.
-    with tempfile.TemporaryDirectory() as scratch, Controller(programs, Path(scratch) / "data", "etcd") as controller:
+    with (tempfile.TemporaryDirectory() as scratch,
+          Controller(programs, Path(scratch) / "data", "etcd", flags=flags) as controller):
         controller.ask(f"cluster init --from-backup {released / 'cluster.backup'} --trust-backup").check_returncode()
         found += differences(controller, [call for call in calls if not call["history"]], {"header": None})
     print(f"{len(calls)} calls, {len(found)} differences", *found, sep="\n")
