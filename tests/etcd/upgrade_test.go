@@ -9,7 +9,6 @@ import (
 	"syscall"
 	"testing"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
@@ -17,7 +16,7 @@ import (
 	"kvorum.invalid/kvorum.git/tests/etcd/cluster"
 )
 
-var oldPrograms = flag.String("old-bin", "", "the directory of the kvorumd and kvorumctl of release 0.6.0")
+var oldPrograms = flag.String("old-bin", "", "the directory of the kvorumd and kvorumctl of release 0.7.0")
 
 const upgradeLeaseSeconds = 15
 
@@ -148,25 +147,24 @@ func (u *upgrade) roll(old, current string) {
 	u.lead(first)
 	u.check("an old leader of new followers")
 	u.install(first, current)
-	u.check("the new release at level 11")
+	u.check("the new release")
 }
 
 // It is not parallel, because it changes cluster.Programs.
-func TestUpgradeToLevel12UnderTraffic(t *testing.T) {
+func TestRollingUpgradeUnderTraffic(t *testing.T) {
 	if *oldPrograms == "" {
 		t.Skip("needs -old-bin; `tests/nightly.sh upgrade` builds that release")
 	}
-	t.Run("plaintext", func(t *testing.T) { upgradeUnderTraffic(t, cluster.Options{}) })
-	t.Run("TLS", func(t *testing.T) { upgradeUnderTraffic(t, cluster.Options{TLS: true}) })
+	t.Run("plaintext", func(t *testing.T) { upgradeUnderTraffic(t, cluster.Options{NoTenant: true}) })
+	t.Run("TLS", func(t *testing.T) { upgradeUnderTraffic(t, cluster.Options{NoTenant: true, TLS: true}) })
 }
 
 func upgradeUnderTraffic(t *testing.T, options cluster.Options) {
 	current := cluster.Programs
 	t.Cleanup(func() { cluster.Programs = current })
 	cluster.Programs = *oldPrograms
-	c := cluster.StartRelease(t, options)
-	u, old, anonymous := &upgrade{Cluster: c, t: t}, cluster.Programs, c.Client(clientv3.Config{})
-	ok(anonymous.Put(bounded(t), "open", "before"))(t)
+	c := cluster.Start(t, options)
+	u, old := &upgrade{Cluster: c, t: t}, cluster.Programs
 	var stops []func()
 	for _, user := range []string{"app", "shop"} {
 		addTenant(c, user)
@@ -178,36 +176,21 @@ func upgradeUnderTraffic(t *testing.T, options cluster.Options) {
 	changeTenant(c, "bind", "app", "--principal=User:reader", "--read-only", passwordFlag(c, "reader"))
 	reader := logIn(c, "reader")
 	cluster.Programs = current
-	requireCtl(t, c, 0, `"finalized_level": "?11\b`, "feature", "list", "-o=json")
 	u.check("the old release")
 	u.roll(old, current)
 
-	// Go's client would hide the end of a stream by reopening it.
-	var streams []pb.Watch_WatchClient
-	for _, client := range u.clients[1:4] {
-		streams = append(streams, openWatch(t, client.Client, &pb.WatchCreateRequest{Key: []byte("raised")}))
-	}
-	c.Ctl("feature", "upgrade", "metadata.version=12")
-	u.check("level 12")
 	app := u.clients[0]
-	ok(app.Put(bounded(t), "raised", ""))(t)
-	for _, stream := range streams {
-		requireEqual(t, "events of a stream from level 11", len(ok(stream.Recv())(t).Events), 1)
-	}
-	requireCtl(t, c, 0, `User:app .* created +raised`, "tenant", "history", "app", "--key=raised")
-	for _, m := range c.Members {
-		u.install(m, current)
-	}
+	ok(app.Put(bounded(t), "upgraded", ""))(t)
+	requireCtl(t, c, 0, `User:app .* created +upgraded`, "tenant", "history", "app", "--key=upgraded")
 
 	// A lease that is no longer renewed ends before this one.
 	later := ok(app.Grant(bounded(t), upgradeLeaseSeconds+1))(t).ID
 	expiry := app.Watch(bounded(t), "later", clientv3.WithFilterPut(),
 		clientv3.WithRev(ok(app.Put(bounded(t), "later", "", clientv3.WithLease(later)))(t).Header.Revision))
 	requireEqual(t, "events of an expiry", len((<-expiry).Events), 1)
-	u.check("restarts at level 12, and the time to live of the leases")
-	requireEqual(t, "the anonymous tenant", contents(t, anonymous), "revision 2 open=before")
-	requireEqual(t, "a reader reads", strings.Contains(contents(t, reader), " raised="), true)
-	requireError(t, failure(reader.Put(bounded(t), "raised", "")), rpctypes.ErrPermissionDenied)
+	u.check("the time to live of the leases")
+	requireEqual(t, "a reader reads", strings.Contains(contents(t, reader), " upgraded="), true)
+	requireError(t, failure(reader.Put(bounded(t), "upgraded", "")), rpctypes.ErrPermissionDenied)
 
 	var writes int64
 	for i, stop := range stops {

@@ -3,10 +3,9 @@
 
 Usage: safe_defaults_test.py BIN_DIR [unittest arguments]
 
-It runs in a network namespace of its own, and therefore needs root. If OLD_BIN_DIR names the programs of 0.6.0, they
-run each set-up before its upgrade. Otherwise the current programs do, with the settings that were then the defaults.
+It runs in a network namespace of its own, and therefore needs root. The current programs run each set-up before its
+upgrade, with the settings that were then the defaults.
 """
-import os
 import shutil
 import socket
 import sys
@@ -84,15 +83,13 @@ class SiteTest(unittest.TestCase):
 class UpgradeTest(SiteTest):
     def start_as_before(self, site, old_defaults):
         """`old_defaults` has, for each node, the flags that make the current programs behave as 0.6.0 did."""
-        site.bin_dir = OLD_BIN_DIR or BIN_DIR
         for node in site.addresses:
             site.format(node)
-            site.launch(node, *(() if OLD_BIN_DIR else old_defaults.get(node, ())))
+            site.launch(node, *old_defaults.get(node, ()))
         site.wait_until_ready()
 
     def upgrade_node_1(self, site):
         self.assertEqual(site.nodes[1].stop(), 0)
-        site.bin_dir = BIN_DIR
         return site.launch(1)
 
     def assert_recovers_with(self, site, *flags):
@@ -110,7 +107,6 @@ class UpgradeTest(SiteTest):
     def test_an_observer_needs_only_its_client_address(self):
         site = self.make_site(ids=(2,))
         self.start_as_before(site, {})
-        site.bin_dir = BIN_DIR
         observer = "--observer", f"--quorum-bootstrap-servers={site.listeners['controller'][2]}"
         self.assert_stops(site.launch(1, *observer), 'client-listener = "0.0.0.0:7400"')
         site.start(1, *observer, f"--client-advertised={HOST}:7400")
@@ -346,7 +342,6 @@ class StandbyTest(SiteTest):
 
 if __name__ == "__main__":
     BIN_DIR = Path(sys.argv.pop(1)).resolve()
-    OLD_BIN_DIR = Path(os.environ["OLD_BIN_DIR"]).resolve() if "OLD_BIN_DIR" in os.environ else None
     try:
         enter_network()
     except OSError as error:

@@ -2,7 +2,7 @@
 """Upgrades the controllers of a release one at a time, and then the metadata level, under traffic from its clients.
 
 Usage: service_upgrade_run.py BIN_DIR OLD_CHECKOUT
-OLD_CHECKOUT has the sources of 6ca4fa0 or a later release, its programs with demo_broker and node_driver in
+OLD_CHECKOUT has the sources of b18b0da or a later release, its programs with demo_broker and node_driver in
 build/release/bin, and the output of client/java/build.sh in build/java. All four libraries run, and stay old.
 """
 import sys

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Upgrades clusters that an earlier release runs below metadata level 10.
+"""Upgrades clusters that release 0.7.0 runs at each of its metadata levels.
 
-Usage: old_level_run.py BIN_DIR OLD_BIN_DIR     OLD_BIN_DIR has the programs of f7fd6d8
+Usage: old_level_run.py BIN_DIR OLD_BIN_DIR     OLD_BIN_DIR has the programs of b18b0da
 """
 import sys
 from pathlib import Path
@@ -9,15 +9,26 @@ from pathlib import Path
 from harness import Quorum, run, say
 
 BAD_DIRECTORY = 72
+LOWEST_LEVEL = 12
 
 
 def read_level(quorum: Quorum) -> int:
     return int(quorum.ctl("feature", "list")["features"][0]["finalized_level"])
 
 
-def lower_level(quorum: Quorum, level: int) -> None:
+def roll(quorum: Quorum, programs: Path, *nodes: int) -> None:
+    quorum.bin_dir = programs
+    for node in nodes:
+        assert quorum.nodes[node].stop() == 0
+        quorum.start(node)
+        quorum.wait_until_ready()
+
+
+def set_level(quorum: Quorum, level: int) -> None:
+    """Sets the level, and restarts the controllers, so that they mark their directories as checked."""
     quorum.ctl("feature", "downgrade", f"metadata.version={level}", "--yes")
     quorum.ctl("entry", "put", "written", "before")
+    roll(quorum, quorum.bin_dir, 1, 2, 3)
     for address in quorum.addresses.values():  # a linearizable read shows that the controller has the write
         run(quorum.bin_dir / "kvorumctl", "--endpoints", address, "entry", "get", "written")
 
@@ -33,42 +44,57 @@ def assert_refuses(quorum: Quorum, node: int, *words: str) -> None:
     assert files() == before
 
 
-def assert_serves(quorum: Quorum, level: int) -> None:
+def assert_serves(quorum: Quorum) -> None:
     quorum.wait_until_ready()
-    assert read_level(quorum) == level
+    assert read_level(quorum) == LOWEST_LEVEL
     assert quorum.ctl_text("entry", "get", "--raw", "written") == "before"
     quorum.ctl("entry", "put", "new", "after")
 
 
+def roll_forward_and_back(new: Path, old: Path) -> None:
+    with Quorum(old) as quorum:
+        set_level(quorum, LOWEST_LEVEL)
+        roll(quorum, new, 3)
+        for leader in 3, 1:
+            quorum.ctl("quorum", "transfer-leadership", f"--node-id={leader}")
+            assert_serves(quorum)
+        downgrade = quorum.try_ctl("feature", "downgrade", "metadata.version=11", "--yes")
+        assert "voter 3 supports 12 to" in downgrade.stdout + downgrade.stderr, downgrade
+        roll(quorum, new, 2, 1)
+        assert_serves(quorum)
+        roll(quorum, old, 3, 2, 1)
+        assert_serves(quorum)
+
+
 def roll_after_the_named_command(new: Path, old: Path) -> None:
     with Quorum(old) as quorum:
-        lower_level(quorum, 9)
+        set_level(quorum, 11)
+        quorum.ctl("quorum", "transfer-leadership", "--node-id=1")
+        quorum.wait_until_ready()
         assert quorum.nodes[3].stop() == 0
         quorum.bin_dir = new
-        assert_refuses(quorum, 3, "feature upgrade metadata.version=10")
-        quorum.ctl("feature", "upgrade", "metadata.version=10")  # which the directory of node 3 lacks
+        assert_refuses(quorum, 3, "feature upgrade metadata.version=12")
+        quorum.ctl("feature", "upgrade", "metadata.version=12")  # which the directory of node 3 lacks
         quorum.start(3)
-        for node in 2, 1:
-            quorum.wait_until_ready()
-            assert quorum.nodes[node].stop() == 0
-            quorum.start(node)
-        assert_serves(quorum, 10)
+        quorum.wait_until_ready()
+        roll(quorum, new, 2, 1)
+        assert_serves(quorum)
 
 
 def restart_after_a_full_stop(new: Path, old: Path) -> None:
-    with Quorum(old) as quorum:
-        quorum.ctl("acl", "create", "--principal=User:alice", "--operation=all", "--resource-type=topic",
-                   "--name=orders")
-        lower_level(quorum, 8)
-        quorum.kill_all()
-        quorum.bin_dir = new
-        assert_refuses(quorum, 1, "ALLOW ALL on 'orders' for 'User:alice'", "accept-upgrade-changes")
-        for node in quorum.addresses:
-            quorum.launch(node, "--accept-upgrade-changes=true")
-        assert_serves(quorum, 10)
+    for level in 10, 11:
+        with Quorum(old) as quorum:
+            set_level(quorum, level)
+            quorum.kill_all()
+            quorum.bin_dir = new
+            for node in quorum.addresses:
+                quorum.launch(node)
+            assert_serves(quorum)
+            roll(quorum, old, 3, 2, 1)
+            assert_serves(quorum)
 
 
 if __name__ == "__main__":
-    for scenario in roll_after_the_named_command, restart_after_a_full_stop:
+    for scenario in roll_forward_and_back, roll_after_the_named_command, restart_after_a_full_stop:
         scenario(*(Path(argument).resolve() for argument in sys.argv[1:]))
         say(f"{scenario.__name__} passed")
