@@ -1,42 +1,5 @@
-"""Scenarios with plain manifests: the move from those of 0.6.0 to the chart, and the example's Kafka brokers."""
-import subprocess
-
-from cluster import MANUAL, Cluster, read_runbooks
-from disasters import has, put
-from harness import TOP
-from routine import GROW, await_rollout
-from traffic import Traffic
-
-RELEASE = "f7fd6d8"
-
-
-def install_release(cluster: Cluster) -> Traffic:
-    """Installs the release with its own Kustomize manifests, runbook and image."""
-    archive = subprocess.check_output(["git", "-C", TOP, "archive", RELEASE, "deploy/kubernetes"])
-    subprocess.run(["tar", "-xC", cluster.box.folder], input=archive, check=True)
-    manifests = cluster.box.folder / "deploy/kubernetes"
-    for path in manifests.glob("*/*.yaml"):
-        text = path.read_text().replace(".default.svc", ".kvorum.svc").replace("newTag: latest", "newTag: released")
-        path.write_text(text.replace("newName: kvorum", "newName: localhost/kvorum"))
-    runbooks = read_runbooks("README", str(manifests))
-    cluster.follow(runbooks["Secure the cluster"] + runbooks["Install"])
-    cluster.shell.type_command("kubectl apply -k deploy/kubernetes/backup")
-    cluster.await_voters(3)
-    put(cluster, "released")
-    return Traffic(cluster, has_service=False)
-
-
-def adoption(cluster: Cluster) -> None:
-    traffic = install_release(cluster)
-    with traffic.during("adopt the release"):
-        old_pods = cluster.pod_ids()
-        cluster.follow(MANUAL["Move from the Kustomize manifests"], {"tls: {": "backup: {enabled: true}, tls: {"})
-        await_rollout(cluster, old_pods)
-    hosts = {voter["controller_endpoint"]["host"] for voter in cluster.await_voters(3)}
-    assert hosts == {f"kvorum-{pod}.kvorum.svc.cluster.local" for pod in range(3)}, hosts
-    with traffic.during("operate the adopted cluster"):
-        cluster.follow(MANUAL["Replace a lost disk"] + GROW + MANUAL["Monitor and back up"])
-    assert has(cluster, "released")
+"""The scenario with the plain manifests of the example's Kafka brokers."""
+from cluster import MANUAL, Cluster
 
 
 def kafka(cluster: Cluster) -> None:

@@ -25,7 +25,7 @@ def start_service(cluster: Cluster) -> Traffic:
     # The scenarios expect equal numbers of shards, and no move that they have not caused.
     cluster.ctl("config", "set", "--topic=shards", "levelling.by.load=false")
     cluster.follow(MANUAL["Run the example service"][1:])
-    traffic = Traffic(cluster, has_service=True)
+    traffic = Traffic(cluster)
     traffic.await_even_shares(2)
     return traffic
 

@@ -20,7 +20,7 @@ from harness import say
 
 SCENARIOS = {scenario.__name__: scenario for scenario in (
     routine.rollouts, routine.service, bad_releases.bad_releases, crashes.crashes, routine.securing,
-    routine.membership, disasters.disasters, manifests.adoption, manifests.kafka, layer.layer,
+    routine.membership, disasters.disasters, manifests.kafka, layer.layer,
     layer.layer_with_provider, layer.layer_loses_two_claims, subchart.subchart)}
 
 

@@ -25,19 +25,17 @@ spec:
       command: [sleep, infinity]
       securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
       volumeMounts: [{name: tls, mountPath: /tls}]
-  volumes: [{name: tls, secret: {secretName: SECRET}}]
+  volumes: [{name: tls, secret: {secretName: visits-tls}}]
 """
 
 
 class Traffic:
-    """With the example service, the clients run in its namespace and with its certificate."""
+    """The clients run in the example service's namespace, and with its certificate."""
 
-    def __init__(self, cluster: Cluster, has_service: bool) -> None:
-        self.cluster, self.has_service = cluster, has_service
-        self.namespace = f"--namespace={'visits' if has_service else 'kvorum'}"
-        self.arguments = ["kvorum.kvorum:7400", "http://visits.visits"] if has_service else ["kvorum:7400"]
-        secret = "visits-tls" if has_service else "kvorum-admin-tls"
-        cluster.kubectl("create", self.namespace, "-f-", stdin=POD.replace("SECRET", secret))
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster, self.namespace = cluster, "--namespace=visits"
+        self.arguments = ["kvorum.kvorum:7400", "http://visits.visits"]
+        cluster.kubectl("create", self.namespace, "-f-", stdin=POD)
         cluster.kubectl("wait", self.namespace, "--for=condition=Ready", "pod/clients", "--timeout=5m")
 
     def python(self, program: str, *arguments: str) -> list[str]:
@@ -46,7 +44,7 @@ class Traffic:
 
     def shard_events(self) -> list[str]:
         """Returns the lines that the service's pods have logged when they gained or lost a shard."""
-        log = self.cluster.kubectl("logs", *SERVICE, "--prefix", "--tail=-1") if self.has_service else ""
+        log = self.cluster.kubectl("logs", *SERVICE, "--prefix", "--tail=-1")
         return sorted(line for line in log.splitlines() if "serving shard" in line or "closed shard" in line)
 
     def await_even_shares(self, nodes: int) -> None:
@@ -78,6 +76,5 @@ class Traffic:
         report = json.loads(clients.expect(r"^\{.*"))
         say(f"== {operation}: {report}")
         assert report["writes"] and not report["lost_writes"] and report["longest_write_s"] < OUTAGE_S, report
-        if self.has_service:
-            assert report["visits"] and not report["failed_visits"] and not report["lost_visits"], report
-            assert moves_shards or self.shard_events() == events, "a node lost a shard"
+        assert report["visits"] and not report["failed_visits"] and not report["lost_visits"], report
+        assert moves_shards or self.shard_events() == events, "a node lost a shard"
