@@ -34,8 +34,6 @@ x-resolver: &resolver
 x-environment: &environment
   <<: *resolver
   KVORUM_CLUSTER_ID: compose
-  # For going back: early releases do not start on a replaced volume without it.
-  KVORUM_QUORUM_BOOTSTRAP_SERVERS: controller-1:7401,controller-2:7401,controller-3:7401
 
 x-after-controllers: &after-controllers
   controller-1: &healthy

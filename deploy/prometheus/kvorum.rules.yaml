@@ -73,8 +73,7 @@ groups:
             permanently lost, the runbook describes an unclean election, which can lose data.
 
       - alert: KvorumUnservedPartitions
-        # The second metric is the fallback for a leader of an earlier release.
-        expr: kvorum_service_unserved_partitions > 0 or ignoring (topic) kvorum_unserved_partitions > 0
+        expr: kvorum_service_unserved_partitions > 0
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -97,8 +96,7 @@ groups:
             The active controller's log names the nodes. Check their logs and their exit codes.
 
       - alert: KvorumNoFailureTolerated
-        # The second metric is the fallback for a leader of an earlier release.
-        expr: (kvorum_quorum_fault_tolerance or kvorum_raft_failures_tolerated) < 1 and kvorum_raft_voters > 2
+        expr: kvorum_quorum_fault_tolerance < 1 and kvorum_raft_voters > 2
         for: 5m
         labels: {severity: critical}
         annotations:

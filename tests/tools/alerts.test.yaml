@@ -69,7 +69,7 @@ tests:
     input_series:
       - *up
       - *active
-      - {series: 'kvorum_unserved_partitions{job="kvorum",instance="a"}', values: '0+0x4 2+0x10'}
+      - {series: 'kvorum_service_unserved_partitions{job="kvorum",instance="a",topic="carts"}', values: '0+0x4 2+0x10'}
     promql_expr_test:
       - {expr: *firing, eval_time: 6m, exp_samples: []}
       - expr: *firing
@@ -141,9 +141,9 @@ tests:
       - *active
       - {series: 'up{job="kvorum",instance="b"}', values: '1+0x4 0+0x20'}
       - {series: 'kvorum_raft_voters{job="kvorum",instance="a"}', values: '3+0x30'}
-      - {series: 'kvorum_raft_failures_tolerated{job="kvorum",instance="a"}', values: '1+0x4 0+0x20'}
+      - {series: 'kvorum_quorum_fault_tolerance{job="kvorum",instance="a"}', values: '1+0x4 0+0x20'}
       - {series: 'kvorum_raft_voters{job="kvorum-dev",instance="c"}', values: '1+0x30'}
-      - {series: 'kvorum_raft_failures_tolerated{job="kvorum-dev",instance="c"}', values: '0+0x30'}
+      - {series: 'kvorum_quorum_fault_tolerance{job="kvorum-dev",instance="c"}', values: '0+0x30'}
     promql_expr_test:
       - {expr: *firing, eval_time: 9m, exp_samples: []}
       - expr: *firing
@@ -418,6 +418,7 @@ tests:
       - {series: 'kvorum_raft_voters{job="kvorum",instance="b"}', values: '5+0x60'}
       - {series: 'kvorum_raft_failures_tolerated{job="kvorum",instance="a"}', values: '2+0x19 1+0x4 stale'}
       - {series: 'kvorum_raft_failures_tolerated{job="kvorum",instance="b"}', values: '_x25 1+0x14 0+0x20'}
+      - {series: 'kvorum_quorum_fault_tolerance{job="kvorum",instance="b"}', values: '_x25 1+0x14 0+0x20'}
       - {series: 'kvorum_raft_voters{job="kvorum-even",instance="c"}', values: '4+0x60'}
       - {series: 'kvorum_raft_failures_tolerated{job="kvorum-even",instance="c"}', values: '1+0x60'}
     promql_expr_test:
