@@ -11,6 +11,7 @@
 #include "server/commands/commands.h"
 #include "server/commands/features/features_commands.h"
 #include "server/commands/features/level_raise.h"
+#include "server/commands/topics/minimum_isr.h"
 #include "server/commands/voters/kraft_voters.h"
 #include "server/controller/balance_driver.h"
 #include "server/controller/tenants/tenant_duty.h"
@@ -77,6 +78,7 @@ void ActiveController::Activate(Now now, Epoch epoch, ImagePtr committed) {
   balancing_.Start(now.now);
   unclean_elections_.Start(now.now);
   MaybeRaiseLevel(now);
+  plan_.AppendIfAny(now, MissingMinInsyncConfigs(plan_.latest()->topics()));
   UpdateKafkaRecords(now);
 }
 

@@ -23,9 +23,7 @@ using StopResponse = v1::CheckStopResponse;
 
 constexpr int kMaxPartitionsAtRisk = 100;
 
-bool HasOwnMinIsr(const Topic& topic) {
-  return topic.configured_min_insync_replicas > 0 || topic.own_min_insync_replicas > 1;
-}
+bool HasOwnMinIsr(const Topic& topic) { return topic.configured_min_insync_replicas > 0; }
 
 // Returns the partition as it would be if its reassignment completed now. That can happen at
 // any time between the check and the stop.

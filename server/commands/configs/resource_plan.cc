@@ -10,6 +10,7 @@
 #include "server/base/status_macros.h"
 #include "server/commands/configs/kafka_config_rules.h"
 #include "server/commands/partitions/election_rules.h"
+#include "server/commands/topics/minimum_isr.h"
 #include "server/metadata/common/request_checks.h"
 #include "server/metadata/configs/config_keys.h"
 
@@ -240,6 +241,13 @@ const std::string* ResourcePlan::Current(std::string_view name) const {
 }
 
 void ResourcePlan::Change(std::string_view name, std::optional<std::string> value) {
+  if (!value.has_value() && name == kMinInsyncReplicas &&
+      resource_.type() == v1::CONFIG_RESOURCE_TYPE_TOPIC) {
+    // Without the config, elections would use a minimum that brokers do not resolve.
+    if (const int32_t recorded = RecordedMinInsync(image_.topics(), resource_.name())) {
+      value = std::to_string(recorded);
+    }
+  }
   const std::string* current = Current(name);
   const bool is_secret = HoldsSecret(name);
   if (value.has_value() && (current == nullptr || is_secret || *current != *value)) {

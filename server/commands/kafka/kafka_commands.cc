@@ -120,13 +120,6 @@ absl::Status CheckTopicsForKafka(const TopicsImage& topics) {
       return InvalidRequest(
           fmt::format("a Kafka cluster has no exclusive topics; delete topic '{}'", *topic.name));
     }
-    if (topic.own_min_insync_replicas > 1) {
-      return InvalidRequest(
-          fmt::format("topic '{}' was created with min_insync_replicas, which Kafka brokers cannot "
-                      "see; create it "
-                      "again with the config {}",
-                      *topic.name, kMinInsyncReplicas));
-    }
   }
   return absl::OkStatus();
 }

@@ -66,9 +66,6 @@ void CheckConfigRule(const TopicPolicy::ConfigRule& rule, const TopicFacts& fact
           facts.configs.Find({v1::CONFIG_RESOURCE_TYPE_TOPIC, *facts.topic.name, key->name})) {
     return CheckConfigValue(rule, *key, *own, found);
   }
-  if (key->name == kMinInsyncReplicas && facts.topic.own_min_insync_replicas > 1) {
-    return CheckConfigValue(rule, *key, std::to_string(facts.topic.own_min_insync_replicas), found);
-  }
   for (const std::string* value : facts.configs.DefaultsOf(key->broker_key)) {
     if (value != nullptr) {
       CheckConfigValue(rule, *key, *value, found);

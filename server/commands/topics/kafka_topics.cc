@@ -1,27 +1,10 @@
 #include "server/commands/topics/kafka_topics.h"
 
-#include <algorithm>
 #include <string>
 
-#include "server/metadata/configs/config_keys.h"
 #include "server/metadata/restored_image.h"
 
 namespace kvorum {
-
-v1::NewTopic WithMinInsyncAsConfig(v1::NewTopic topic) {
-  const int32_t value = topic.min_insync_replicas();
-  if (value <= 1 || value > static_cast<int32_t>(kMaxReplicas)) {
-    return topic;  // unset, or invalid and refused later
-  }
-  topic.clear_min_insync_replicas();
-  if (std::none_of(topic.configs().begin(), topic.configs().end(),
-                   [](const auto& config) { return config.name() == kMinInsyncReplicas; })) {
-    v1::TopicConfig& config = *topic.add_configs();
-    config.set_name(kMinInsyncReplicas);
-    config.set_value(std::to_string(value));
-  }
-  return topic;
-}
 
 bool IsKafkaTopicId(const Uuid& id) {
   constexpr int kBase64Dash = 62;

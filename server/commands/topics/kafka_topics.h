@@ -12,9 +12,6 @@ namespace kvorum {
 
 // The rules that only the topics of a Kafka cluster follow.
 
-// Returns `topic` with its min_insync_replicas moved into its configs, where brokers can see it.
-v1::NewTopic WithMinInsyncAsConfig(v1::NewTopic topic);
-
 // Returns false if the id begins with '-' in Kafka's base64 form, which tools take for a flag.
 bool IsKafkaTopicId(const Uuid& id);
 

@@ -23,6 +23,7 @@
 #include "server/commands/placement/served_topics.h"
 #include "server/commands/policies/policy_check.h"
 #include "server/commands/topics/kafka_topics.h"
+#include "server/commands/topics/minimum_isr.h"
 #include "server/commands/topics/topic_limits.h"
 #include "server/commands/topics/topic_validation.h"
 #include "server/metadata/common/record_visit.h"
@@ -227,7 +228,6 @@ absl::StatusOr<Topic> PlanTopic(const CommandContext& context, const v1::NewTopi
   topic.id = DrawTopicId(context);
   topic.is_exclusive = request.exclusive();
   topic.name = std::make_shared<const std::string>(request.name());
-  topic.own_min_insync_replicas = std::max(request.min_insync_replicas(), 1);
   for (const v1::TopicConfig& config : request.configs()) {
     if (config.name() == kMinInsyncReplicas) {
       topic.configured_min_insync_replicas = std::stoi(config.value());  // validated before
@@ -327,12 +327,9 @@ absl::StatusOr<CommandResult<v1::CreateTopicsResponse>> Execute(
     absl::Status status = repeated.contains(topic.name())
                               ? NamedTwice(topic.name())
                               : ValidateNewName(topic.name(), context, planned);
-    if (status.ok() && context.image.kafka().is_enabled()) {
+    if (status.ok()) {
       status = CreateOne(context, WithMinInsyncAsConfig(topic), request.explain(), limits, policies,
                          new_configs, result.records, item);
-    } else if (status.ok()) {
-      status = CreateOne(context, topic, request.explain(), limits, policies, new_configs,
-                         result.records, item);
     }
     if (status.ok()) {
       planned[MetricNameOf(topic.name()).value_or(topic.name())] = topic.name();

@@ -1,5 +1,5 @@
 // min.insync.replicas as a config decides who stays eligible to lead (KIP-966; metadata rule P3):
-// the topic's, else what it was created with, else that of all brokers. Where it changes, nobody is
+// the topic's, else that of all brokers. Where it changes, nobody is
 // eligible any more.
 #include <string>
 
@@ -47,7 +47,7 @@ class MinInsyncTest : public testing::Test {
   World world_;
 };
 
-TEST_F(MinInsyncTest, TheTopicsConfigGoesBeforeWhatItWasCreatedWithBeforeTheDefault) {
+TEST_F(MinInsyncTest, TheTopicsConfigGoesBeforeTheDefault) {
   world_.AddTopic("plain", {{1, 2, 3}});
   world_.AddTopic("own", {{1, 2, 3}}, 2);
   EXPECT_EQ(InEffect("plain"), 1);
@@ -61,7 +61,7 @@ TEST_F(MinInsyncTest, TheTopicsConfigGoesBeforeWhatItWasCreatedWithBeforeTheDefa
   EXPECT_EQ(InEffect("plain"), 2);
   SetTopic("own", "");
   SetTopic("plain", "");
-  EXPECT_EQ(InEffect("own"), 2);
+  EXPECT_EQ(InEffect("own"), 3);
   EXPECT_EQ(InEffect("plain"), 3);
   world_.AddTopic("later", {{1, 2, 3}});
   EXPECT_EQ(InEffect("later"), 3);
