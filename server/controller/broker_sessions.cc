@@ -20,6 +20,12 @@ void BrokerSessions::Begin(BrokerId broker, BrokerEpoch epoch) {
 
 void BrokerSessions::Touch(BrokerId broker, BrokerEpoch epoch,
                            std::optional<Offset> applied_offset) {
+  NoteContact(broker, epoch, applied_offset);
+  sessions_[broker].last_contact = now_;
+}
+
+void BrokerSessions::NoteContact(BrokerId broker, BrokerEpoch epoch,
+                                 std::optional<Offset> applied_offset) {
   const auto it = sessions_.find(broker);
   if (it == sessions_.end() || it->second.epoch != epoch) {
     Begin(broker, epoch);
@@ -29,7 +35,6 @@ void BrokerSessions::Touch(BrokerId broker, BrokerEpoch epoch,
     // Nobody waited for it any more, so what was written since is not behind the old target.
     session.unfence_target.reset();
   }
-  session.last_contact = now_;
   session.is_gone = false;
   session.is_ended = false;
   if (applied_offset.has_value()) {

@@ -46,8 +46,10 @@ class BrokerSessions : public BrokerLiveness {
 
   // Starts (or restarts, for another epoch) a session with contact now.
   void Begin(BrokerId broker, BrokerEpoch epoch);
-  // A sign of life of `epoch`; begins the session if there is none of that epoch.
+  // Renews the session for a heartbeat, and then does what NoteContact does.
   void Touch(BrokerId broker, BrokerEpoch epoch, std::optional<Offset> applied_offset);
+  // Records a request of `epoch`. It begins a session if that epoch has none, but renews none.
+  void NoteContact(BrokerId broker, BrokerEpoch epoch, std::optional<Offset> applied_offset);
   // Renews a session in which the broker has not reported yet, but not beyond `limit`.
   void ExtendFirst(BrokerId broker, TimePoint limit);
   // The process of `epoch` is gone, as far as this controller can see. A sign of life takes it

@@ -105,14 +105,16 @@ absl::StatusOr<BrokerReportReply> BrokerSupervisor::HandleReport(Now now,
 }
 
 void BrokerSupervisor::NoteRefusedReport(const BrokerReport& report) {
+  const bool is_heartbeat = std::holds_alternative<v1::HeartbeatRequest>(report);
+  const auto note = is_heartbeat ? &BrokerSessions::Touch : &BrokerSessions::NoteContact;
   std::visit(
-      [this](const auto& request) {
+      [this, note](const auto& request) {
         if (CheckSender(request.broker_id(), request.broker_epoch(), request.applied_offset())
                 .ok()) {
           // Only HandleReport records the first offset, by which it recognizes the first report.
           const BrokerId id(request.broker_id());
           const bool has_reported = sessions_.AppliedOffset(id).has_value();
-          sessions_.Touch(
+          (sessions_.*note)(
               id, BrokerEpoch(request.broker_epoch()),
               has_reported ? std::optional(Offset(request.applied_offset())) : std::nullopt);
           early_fencing_.OnContact(id);
@@ -131,7 +133,7 @@ absl::StatusOr<v1::AcknowledgeMetadataResponse> BrokerSupervisor::Acknowledge(
                                  request.rejected().message().size(), kMaxRejectionBytes));
   }
   const BrokerId id(request.broker_id());
-  sessions_.Touch(id, BrokerEpoch(request.broker_epoch()), Offset(request.applied_offset()));
+  sessions_.NoteContact(id, BrokerEpoch(request.broker_epoch()), Offset(request.applied_offset()));
   // Reports can be reordered. A rejection is obsolete if the broker has since applied more.
   bool is_newest = sessions_.AppliedOffset(id) == Offset(request.applied_offset());
   KVORUM_MUTANT(RejectionOvertakes, is_newest = true);
@@ -274,7 +276,7 @@ void BrokerSupervisor::Hold(const v1::HoldSessionRequest& request, HoldId hold,
                             const RequestContext& context, HeldSessions::Done done) {
   const HeldSessions::Holder holder{BrokerId(request.broker_id()),
                                     BrokerEpoch(request.broker_epoch()), context.caller};
-  sessions_.Touch(holder.broker, holder.epoch, std::nullopt);
+  sessions_.NoteContact(holder.broker, holder.epoch, std::nullopt);
   held_sessions_.Add(holder, hold, std::move(done));
   if (request.early_fencing()) {
     early_fencing_.Watch(holder.broker, context.peer);

@@ -25,7 +25,8 @@ void SimBroker::SendReport(
                     SimProcess& process, Now now, TimePoint, auto done) {
     const auto& latest = process.node().active_controller().latest();
     const Broker* known = latest == nullptr ? nullptr : latest->brokers().Find(BrokerId(id_));
-    if (known != nullptr && known->epoch.value() == epoch) {
+    if (known != nullptr && known->epoch.value() == epoch &&
+        std::holds_alternative<v1::HeartbeatRequest>(report)) {
       world_.checks->OnBrokerContact(process, id_, wants_fence);
     }
     process.node().requests().HandleBrokerReport(now, report, process.ContextOf(kNever, id_),
