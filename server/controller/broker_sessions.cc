@@ -39,6 +39,7 @@ void BrokerSessions::NoteContact(BrokerId broker, BrokerEpoch epoch,
   session.is_ended = false;
   if (applied_offset.has_value()) {
     const bool has_advanced = applied_offset > session.applied_offset;
+    session.advanced_at = has_advanced ? now_ : session.advanced_at;
     // Reports may overtake each other; what was applied stays applied.
     session.applied_offset =
         std::max(session.applied_offset.value_or(*applied_offset), *applied_offset);
@@ -88,9 +89,17 @@ bool BrokerSessions::WasEnded(BrokerId broker) const {
   return session != nullptr && session->is_ended;
 }
 
-bool BrokerSessions::IsStalled(BrokerId broker) const {
+bool BrokerSessions::IsStalledFor(BrokerId broker, Duration duration) const {
   const Session* session = Find(broker);
-  return session != nullptr && session->stalled_since <= now_ - kLagLimit;
+  return session != nullptr && session->stalled_since <= now_ - kLagLimit - duration;
+}
+
+bool BrokerSessions::HoldsUpShutdown(BrokerId broker, BrokerId leaving) const {
+  TimePoint since = sessions_.at(leaving).shutdown_start;
+  if (const Session* session = Find(broker)) {
+    since = std::max(since, session->advanced_at);
+  }
+  return since + session_timeout_ <= now_;
 }
 
 void BrokerSessions::SetRejection(BrokerId broker, Offset offset, std::string message) {
@@ -129,6 +138,7 @@ Offset BrokerSessions::ControlledShutdownOffset(BrokerId broker, Offset log_end)
   std::optional<Offset>& offset = sessions_[broker].controlled_shutdown_offset;
   if (!offset.has_value()) {
     offset = log_end;
+    sessions_[broker].shutdown_start = now_;
   }
   return *offset;
 }

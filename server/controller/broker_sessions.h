@@ -59,7 +59,13 @@ class BrokerSessions : public BrokerLiveness {
   void End(BrokerId broker, BrokerEpoch epoch);
   bool WasEnded(BrokerId broker) const;
   // Returns true if the broker has reported the same outdated offset for kLagLimit.
-  bool IsStalled(BrokerId broker) const;
+  bool IsStalled(BrokerId broker) const { return IsStalledFor(broker, Duration::zero()); }
+  bool IsStalledForASession(BrokerId broker) const {
+    return IsStalledFor(broker, session_timeout_);
+  }
+  // Returns true if the applied offset of `broker` has not risen for a session, counting from the
+  // start of the controlled shutdown of `leaving` at the earliest.
+  bool HoldsUpShutdown(BrokerId broker, BrokerId leaving) const;
   // The broker cannot apply the record at `offset` (-1: a snapshot).
   void SetRejection(BrokerId broker, Offset offset, std::string message);
 
@@ -164,10 +170,13 @@ class BrokerSessions : public BrokerLiveness {
     std::optional<Offset> applied_at_rejection;  // set: there was one
     bool is_ended = false;
     TimePoint stalled_since = kNever;
+    TimePoint advanced_at{};     // when the applied offset last rose
+    TimePoint shutdown_start{};  // when the controlled shutdown's offset was set
     std::string early_fencing = {};
   };
 
   const Session* Find(BrokerId broker) const;
+  bool IsStalledFor(BrokerId broker, Duration duration) const;
   bool IsExpired(const Session& session) const {
     return session.is_ended || session.last_contact + session_timeout_ <= now_;
   }

@@ -92,7 +92,7 @@ absl::StatusOr<BrokerReportReply> BrokerSupervisor::HandleReport(Now now,
   if (const auto* heartbeat = std::get_if<v1::HeartbeatRequest>(&report)) {
     reply = Heartbeat(now, *heartbeat);
   } else {
-    reply = Acknowledge(std::get<v1::AcknowledgeMetadataRequest>(report));
+    reply = Acknowledge(now, std::get<v1::AcknowledgeMetadataRequest>(report));
   }
   if (reply.ok()) {
     early_fencing_.OnContact(id);
@@ -124,7 +124,7 @@ void BrokerSupervisor::NoteRefusedReport(const BrokerReport& report) {
 }
 
 absl::StatusOr<v1::AcknowledgeMetadataResponse> BrokerSupervisor::Acknowledge(
-    const v1::AcknowledgeMetadataRequest& request) {
+    Now now, const v1::AcknowledgeMetadataRequest& request) {
   KVORUM_RETURN_IF_ERROR(
       CheckSender(request.broker_id(), request.broker_epoch(), request.applied_offset()));
   if (request.has_rejected() && request.rejected().message().size() > kMaxRejectionBytes) {
@@ -142,6 +142,7 @@ absl::StatusOr<v1::AcknowledgeMetadataResponse> BrokerSupervisor::Acknowledge(
         id, Offset(request.rejected().offset()),
         fmt::format("offset {}: {}", request.rejected().offset(), request.rejected().message()));
   }
+  plan_.AppendIfAny(now, UpdateStalledBrokers(*plan_.latest(), sessions_, id));
   on_report_(id);
   return v1::AcknowledgeMetadataResponse();
 }
@@ -162,8 +163,7 @@ absl::StatusOr<v1::HeartbeatResponse> BrokerSupervisor::Heartbeat(
   }
   plan_.AppendIfAny(now, SetCordonedLogDirs(*plan_.latest(), request));
   NoteLogEnds(now, request);
-  plan_.AppendIfAny(
-      now, UpdateStalledBrokers(*plan_.latest(), sessions_, id, early_fencing_.IsWatched(id)));
+  plan_.AppendIfAny(now, UpdateStalledBrokers(*plan_.latest(), sessions_, id));
 
   const BrokerState before = StateOf(Planned(id));
   if (before == BrokerState::kControlledShutdown) {
@@ -176,7 +176,9 @@ absl::StatusOr<v1::HeartbeatResponse> BrokerSupervisor::Heartbeat(
   if (before != BrokerState::kFenced && Planned(id).is_fenced) {
     on_fence_(id, facts.wants_shutdown   ? "it is shutting down"
                   : request.want_fence() ? "it asked to be fenced"
-                                         : "all its log directories are offline");
+                  : plan_.latest()->brokers().IsStalled(id)
+                      ? "it has stopped applying the metadata"
+                      : "all its log directories are offline");
   }
   if (before == BrokerState::kFenced && (facts.wants_fence || facts.wants_shutdown)) {
     sessions_.ClearUnfenceTarget(id);  // it is not rejoining
@@ -252,7 +254,8 @@ HeartbeatFacts BrokerSupervisor::GatherFacts(const v1::HeartbeatRequest& request
       !broker.log_dirs.empty() && broker.offline_log_dirs.size() == broker.log_dirs.size();
   const bool is_outdated =
       !ExplainOutdatedBroker(broker, plan_.latest()->features().metadata_level()).empty();
-  facts.wants_fence = request.want_fence() || is_diskless || is_outdated || IsHeldBack(broker.id);
+  facts.wants_fence = request.want_fence() || is_diskless || is_outdated || IsHeldBack(broker.id) ||
+                      ShouldFenceStalled(*plan_.latest(), sessions_, broker.id);
   facts.wants_shutdown = request.want_shutdown();
   facts.is_caught_up = IsCaughtUp(broker, applied) && applied >= target &&
                        !plan_.latest()->brokers().IsStalled(broker.id);
@@ -263,9 +266,11 @@ HeartbeatFacts BrokerSupervisor::GatherFacts(const v1::HeartbeatRequest& request
 
 bool BrokerSupervisor::AreMovesApplied(BrokerId leaving) {
   const Offset needed = sessions_.ControlledShutdownOffset(leaving, plan_.log().log_end_offset());
-  for (const auto& [id, broker] : plan_.latest()->brokers().brokers) {
+  const BrokersImage& brokers = plan_.latest()->brokers();
+  for (const auto& [id, broker] : brokers.brokers) {
     if (broker->is_active() && !broker->is_ephemeral && id != leaving &&
-        sessions_.AppliedOffset(id).value_or(Offset(0)) < needed) {
+        sessions_.AppliedOffset(id).value_or(Offset(0)) < needed && !brokers.IsStalled(id) &&
+        !sessions_.HoldsUpShutdown(id, leaving)) {
       return false;
     }
   }

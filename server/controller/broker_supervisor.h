@@ -118,11 +118,12 @@ class BrokerSupervisor {
   void ForgetSessions();
   absl::StatusOr<v1::HeartbeatResponse> Heartbeat(Now now, const v1::HeartbeatRequest& request);
   absl::StatusOr<v1::AcknowledgeMetadataResponse> Acknowledge(
-      const v1::AcknowledgeMetadataRequest& request);
+      Now now, const v1::AcknowledgeMetadataRequest& request);
   const Broker& Planned(BrokerId broker) const { return *plan_.latest()->brokers().Find(broker); }
   // Collects the inputs of the state transition for a broker in `state` that sent `request`.
   HeartbeatFacts GatherFacts(const v1::HeartbeatRequest& request, BrokerState state);
-  // Returns true if every other active broker has applied the leadership moves of `leaving`.
+  // Returns true if every other active broker has applied the leadership moves of `leaving`, or
+  // has stopped making progress.
   bool AreMovesApplied(BrokerId leaving);
   // Returns true if `broker` is fenced and the config broker.unfence.enable keeps it fenced.
   bool IsHeldBack(BrokerId broker) const;

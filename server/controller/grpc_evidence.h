@@ -26,7 +26,6 @@ class GrpcEvidence final : private FencingEvidence {
 
   // Watches a registered broker that has asked for early fencing in a call from `peer`.
   void Watch(BrokerId broker, const std::string& peer);
-  bool IsWatched(BrokerId broker) const { return peers_.contains(broker); }
   void Forget(BrokerId broker);
   void Clear();
 
@@ -38,6 +37,7 @@ class GrpcEvidence final : private FencingEvidence {
   TimePoint NextDeadline() const { return fencing_.NextDeadline(); }
 
  private:
+  bool IsWatched(BrokerId broker) const { return peers_.contains(broker); }
   void TryPort(const std::string& host, uint16_t port, std::function<void(PortState)> done);
 
   // FencingEvidence

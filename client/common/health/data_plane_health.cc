@@ -154,7 +154,7 @@ void AddBrokerProblems(const v1::DataPlaneStatus& status, v1::HealthReport& repo
     AddProblem(
         Kind::kBrokersStalled, Severity::kWarning,
         BrokersAre(status.stalled_brokers()) +
-            " sending heartbeats but receiving no metadata, and will get no new leaderships.",
+            " sending heartbeats but applying no metadata, and will get no new leaderships.",
         "Check each broker's log and its certificate for the controller listener. A broker fetches "
         "with a renewed certificate only after a restart.",
         report);

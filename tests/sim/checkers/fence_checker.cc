@@ -114,6 +114,9 @@ void FenceChecker::CheckFence(const SimProcess& process, int32_t broker) const {
   if (contact != contacts_.end() && contact->second.asked_for_fence == process.LocalNow().now) {
     return;
   }
+  if (process.node().active_controller().latest()->brokers().IsStalled(BrokerId(broker))) {
+    return;  // metadata rule B18
+  }
   const Duration silent = Silence(process, broker);
   KVORUM_CHECK(silent >= world_.options.broker_session_timeout,
                "invariant 34 FenceJustified: {} fences broker {} after {} ms of silence",

@@ -28,8 +28,42 @@ class StalledBrokersTest : public ControllerFixture {
     request.set_applied_offset(applied.value());
     return request;
   }
+  void Reject(int32_t id) {
+    stuck_at[id] = End();
+    v1::AcknowledgeMetadataRequest request = Acknowledgement(id, End());
+    request.mutable_rejected()->set_offset(End().value());
+    Submit(Put("unknown"));
+    Report(request);
+    CommitAll();
+  }
+  void CreateTopic(const std::vector<int32_t>& replicas) {
+    v1::CreateTopicsRequest request;
+    v1::NewTopic& topic = *request.add_topics();
+    topic.set_name("orders");
+    topic.add_assignments()->mutable_replicas()->Assign(replicas.begin(), replicas.end());
+    Submit(request);
+    CommitAll();
+  }
+  int32_t Leader() const {
+    return committed->topics().Find("orders")->partitions.Find(0)->leader.value();
+  }
+  // Lets every broker send a heartbeat each second. Those in `stuck_at` report that offset.
+  void Pass(int seconds) {
+    for (int second = 0; second < seconds; ++second) {
+      RunTimersFor(std::chrono::seconds(1));
+      for (const auto& [id, epoch] : epochs) {
+        v1::HeartbeatRequest request =
+            Heartbeat(id, epoch, stuck_at.contains(id) ? stuck_at[id] : End());
+        request.set_want_shutdown(id == leaving);
+        Report(request);
+        CommitAll();
+      }
+    }
+  }
 
   std::map<int32_t, int64_t> epochs;
+  std::map<int32_t, Offset> stuck_at;
+  int32_t leaving = -1;  // it is fenced when it may exit
 };
 
 TEST_F(StalledBrokersTest, OnlyAHeartbeatRenewsASession) {
@@ -43,6 +77,72 @@ TEST_F(StalledBrokersTest, OnlyAHeartbeatRenewsASession) {
   EXPECT_FALSE(IsFenced(1));
   EXPECT_TRUE(IsFenced(2));
   EXPECT_TRUE(IsFenced(3));
+}
+
+TEST_F(StalledBrokersTest, ARejectingBrokerIsNeitherElectedNorWaitedFor) {
+  CreateTopic({1, 2, 3});
+  Reject(2);
+  leaving = 1;
+  Pass(2);
+  EXPECT_EQ(Leader(), 3);
+  EXPECT_TRUE(IsFenced(1));
+  EXPECT_FALSE(IsFenced(2));
+}
+
+TEST_F(StalledBrokersTest, AShutdownWaitsOneSessionForABrokerWithoutProgress) {
+  CreateTopic({1, 2});
+  Pass(1);
+  stuck_at[3] = End();
+  leaving = 1;
+  Pass(9);
+  EXPECT_FALSE(IsFenced(1));
+  Pass(1);
+  EXPECT_TRUE(IsFenced(1));
+}
+
+TEST_F(StalledBrokersTest, AShutdownKeepsWaitingForABrokerThatMakesProgress) {
+  CreateTopic({1, 2});
+  stuck_at[3] = End();
+  for (int i = 0; i < 30; ++i) {
+    Submit(Put("backlog"));
+  }
+  leaving = 1;
+  for (int i = 0; i < 25; ++i) {
+    Pass(1);
+    ++stuck_at[3];
+  }
+  EXPECT_FALSE(IsFenced(1));
+  EXPECT_FALSE(IsFenced(3));
+}
+
+TEST_F(StalledBrokersTest, AStalledLeaderIsFencedUntilItCatchesUp) {
+  CreateTopic({1, 2, 3});
+  stuck_at[1] = End();
+  Pass(15);
+  EXPECT_EQ(Leader(), 1);
+  Pass(10);
+  EXPECT_EQ(Leader(), 2);
+  EXPECT_TRUE(IsFenced(1));
+  stuck_at.clear();
+  Pass(2);
+  EXPECT_FALSE(IsFenced(1));
+}
+
+TEST_F(StalledBrokersTest, NoBrokerIsFencedWhileMostAreStalled) {
+  CreateTopic({1, 2, 3});
+  Reject(1);
+  Reject(2);
+  Pass(60);
+  EXPECT_FALSE(IsFenced(1));
+  EXPECT_FALSE(IsFenced(2));
+}
+
+TEST_F(StalledBrokersTest, TheLastInSyncReplicaIsNotFenced) {
+  CreateTopic({1});
+  Reject(1);
+  Pass(60);
+  EXPECT_TRUE(committed->brokers().IsStalled(BrokerId(1)));
+  EXPECT_FALSE(IsFenced(1));
 }
 
 }  // namespace
