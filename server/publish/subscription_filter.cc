@@ -191,7 +191,7 @@ absl::Status SubscriptionFilter::ParseTopics(const v1::SubscribeFilter& wire,
                           ParseTexts(wire.topic_prefixes(), "topic_prefixes", kMaxTopicPrefixes));
   KVORUM_ASSIGN_OR_RETURN(const auto ids, ParseTexts(wire.topic_ids(), "topic_ids", kMaxTopicIds));
   for (const std::string& text : ids) {
-    const std::optional<Uuid> topic_id = Uuid::Parse(text);
+    const std::optional<Uuid> topic_id = ParseTopicId(text);
     if (!topic_id.has_value()) {
       return InvalidRequest(
           fmt::format("filter.topic_ids has \"{}\", which is not a topic id", CutText(text, 64)));

@@ -10,6 +10,7 @@
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/metadata/common/record_visit.h"
+#include "server/metadata/topics/topic_names.h"
 
 namespace kvorum::publish {
 namespace {
@@ -69,7 +70,7 @@ void AddOnTopics(v1::AclOperation operation, const v1::SubscribeFilter& filter,
   }
   bool has_unknown_id = false;
   for (const std::string& text : filter.topic_ids()) {
-    const std::optional<Uuid> id = Uuid::Parse(text);
+    const std::optional<Uuid> id = ParseTopicId(text);
     const Topic* topic = id.has_value() ? topics.FindVisible(*id, operation) : nullptr;
     if (topic != nullptr) {
       add_name(*topic->name);

@@ -5,6 +5,7 @@
 
 #include "server/commands/transactions/operations.h"
 #include "server/metadata/configs/config_keys.h"
+#include "server/metadata/topics/topic_names.h"
 
 namespace kvorum {
 namespace {
@@ -83,7 +84,7 @@ void RequiredPermissions::AddTopic(const v1::TopicRef& topic, std::optional<int>
   Permission need = ByRule(item);
   need.name = topic.name();
   if (topic.has_topic_id()) {
-    need.topic_id = Uuid::Parse(topic.topic_id());
+    need.topic_id = ParseTopicId(topic.topic_id());
     if (!need.topic_id.has_value()) {
       return;  // it names no topic and fails validation later
     }

@@ -15,6 +15,7 @@
 #include "server/commands/sessions/locks.h"
 #include "server/metadata/common/request_checks.h"
 #include "server/metadata/configs/config_keys.h"
+#include "server/metadata/topics/topic_names.h"
 
 namespace kvorum {
 namespace {
@@ -62,7 +63,7 @@ absl::Status Check(const MetadataImage& image, const v1::Precondition::TopicIs& 
   if (topic.name().empty()) {
     return InvalidRequest("the topic's name is empty");
   }
-  const std::optional<Uuid> id = Uuid::Parse(topic.topic_id());
+  const std::optional<Uuid> id = ParseTopicId(topic.topic_id());
   if (!topic.topic_id().empty() && !id.has_value()) {
     return InvalidRequest(fmt::format(
         "topic_id of {} bytes is not a UUID; give one, or nothing for a topic that must not exist",

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "absl/strings/escaping.h"
 #include "server/base/errors.h"
 
 namespace kvorum {
@@ -37,6 +38,17 @@ std::string ShownTopicName(std::string_view name) {
                                       : fmt::format("({} bytes, not a valid name)", name.size());
 }
 
+std::optional<Uuid> ParseTopicId(std::string_view text) {
+  if (const std::optional<Uuid> id = Uuid::Parse(text)) {
+    return id;
+  }
+  const absl::string_view encoded(text.data(), text.size());
+  std::string bytes;
+  return absl::Base64Unescape(encoded, &bytes) || absl::WebSafeBase64Unescape(encoded, &bytes)
+             ? Uuid::FromBytes(bytes)
+             : std::nullopt;
+}
+
 absl::Status UnknownTopicId(const Uuid& id) {
   return MakeError(ErrorReason::UNKNOWN_TOPIC_ID,
                    fmt::format("no topic has the id {}; it may have been deleted", id));
@@ -54,11 +66,12 @@ absl::StatusOr<const Topic*> ResolveTopic(const TopicsImage& topics, const v1::T
       return topic;
     }
     case v1::TopicRef::kTopicId: {
-      const std::optional<Uuid> id = Uuid::Parse(ref.topic_id());
+      const std::optional<Uuid> id = ParseTopicId(ref.topic_id());
       if (!id.has_value()) {
         return MakeError(
             ErrorReason::INVALID_REQUEST,
-            fmt::format("topic_id of {} characters is not a UUID; use the 36-character form",
+            fmt::format("topic_id of {} characters is malformed; use a UUID, or its 16 bytes in "
+                        "base64",
                         ref.topic_id().size()));
       }
       const Topic* topic = topics.Find(*id);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -18,6 +19,10 @@ absl::Status ValidateTopicName(std::string_view name);
 
 // `name` in quotes if it is valid, else its size: for messages, where nothing unchecked belongs.
 std::string ShownTopicName(std::string_view name);
+
+// Parses a topic id in a request. It is a UUID, or its bytes in either base64 alphabet, which is
+// how a stream's JSON and Kafka's tools show it. Returns nullopt for any other text.
+std::optional<Uuid> ParseTopicId(std::string_view text);
 
 // What is said of the id of no topic, and of one that the caller may not know.
 absl::Status UnknownTopicId(const Uuid& id);
