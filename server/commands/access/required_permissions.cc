@@ -379,6 +379,13 @@ void AppendPermissionsOf(const v1::Precondition& precondition, int index,
       needs.BeginPart(AccessOf<v1::GetTopicRequest>(), part);
       needs.AddName(precondition.claim().topic());
       return;
+    case v1::Precondition::kPartitionLeader: {
+      v1::TopicRef topic;
+      topic.set_topic_id(precondition.partition_leader().topic_id());
+      needs.BeginPart(AccessOf<v1::GetTopicRequest>(), part);
+      needs.AddTopic(topic);
+      return;
+    }
     case v1::Precondition::kTopic:
       needs.BeginPart(AccessOf<v1::GetTopicRequest>(), part);
       needs.AddName(precondition.topic().name());

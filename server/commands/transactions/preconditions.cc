@@ -118,6 +118,27 @@ absl::Status Check(const MetadataImage& image, const v1::Precondition::BrokerIs&
                             broker.broker_id(), epoch, broker.broker_epoch()));
 }
 
+absl::Status Check(const MetadataImage& image, const v1::Precondition::PartitionLeaderIs& leader) {
+  const std::optional<Uuid> id = ParseTopicId(leader.topic_id());
+  if (!id.has_value() || leader.partition_index() < 0 || leader.leader_epoch() < 0) {
+    return InvalidRequest("partition_leader needs a topic id, a partition and a leader epoch");
+  }
+  const Topic* topic = image.topics().Find(*id);
+  if (topic != nullptr && topic->is_exclusive) {
+    // Its leader can be a node that has no claim yet.
+    return InvalidRequest(fmt::format("topic '{}' is exclusive; use `claim`", *topic->name));
+  }
+  const std::optional<Partition> partition =
+      topic == nullptr ? std::nullopt : topic->partitions.Find(leader.partition_index());
+  if (partition.has_value() && partition->leader != kNoLeader &&
+      partition->leader_epoch == leader.leader_epoch()) {
+    return absl::OkStatus();
+  }
+  return MakeError(ErrorReason::LOCK_NOT_HELD,
+                   fmt::format("partition {} of topic {} has no leader in epoch {}; stop serving it",
+                               leader.partition_index(), *id, leader.leader_epoch()));
+}
+
 }  // namespace
 
 absl::Status CheckPrecondition(const CommandContext& context,
@@ -140,12 +161,14 @@ absl::Status CheckPrecondition(const CommandContext& context,
       return Check(image, precondition.entry_writes());
     case v1::Precondition::kRange:
       return CheckRangeUnchanged(context, precondition.range());
+    case v1::Precondition::kPartitionLeader:
+      return Check(image, precondition.partition_leader());
     case v1::Precondition::CONDITION_NOT_SET:
       break;
   }
   return InvalidRequest(
       "it is empty, or of a kind that this version does not know; set entry, topic, config, "
-      "broker, lock, claim, entry_writes or range");
+      "broker, lock, claim, entry_writes, range or partition_leader");
 }
 
 }  // namespace kvorum
