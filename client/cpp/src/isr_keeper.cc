@@ -52,7 +52,7 @@ std::map<Grant, IsrKeeper::Leadership> IsrKeeper::FindLeaderships(const Metadata
     const size_t min_isr = EffectiveMinIsr(*snapshot.settings, *topic);
     for (const auto& [index, partition] : topic->partitions) {
       if (partition.leader == broker_id_) {
-        found[{name, index, partition.leader_epoch}] = {
+        found[{name, index, partition.leader_epoch, IdText(topic->id)}] = {
             topic->id, partition, std::min(min_isr, partition.replicas.size()), nullptr};
       }
     }

@@ -114,7 +114,7 @@ void ReplicatedNode::OnChanges(const MetadataChanges& changes) {
       return leaderships.lost.contains({shard.topic, shard.partition, token});
     });
     for (const Grant& grant : leaderships.gained) {
-      table.Add({grant.topic, grant.partition}, grant.token);
+      table.Add({grant.topic, grant.partition}, grant.token, grant.topic_id);
     }
   });
 }

@@ -110,7 +110,7 @@ void Ownership::Work(const PartitionTable::Group& group) {
 }
 
 bool Ownership::Run(const PartitionTable::Task& task) {
-  const Grant grant{task.shard.topic, task.shard.partition, task.token};
+  const Grant grant{task.shard.topic, task.shard.partition, task.token, task.topic_id};
   bool has_succeeded = true;
   if (task.step == PartitionTable::kPrepare || task.needs_preparing) {
     has_succeeded = options_.on_prepare(task.shard);

@@ -40,7 +40,7 @@ std::optional<Grant> PartitionTable::Find(const std::string& topic, int32_t part
   }
   const std::optional<Tenure>& tenure = row->second.current;
   return tenure.has_value() && tenure->is_open && !tenure->is_lost
-             ? std::optional(Grant{topic, partition, tenure->token})
+             ? std::optional(Grant{topic, partition, tenure->token, tenure->topic_id})
              : std::nullopt;
 }
 
@@ -71,11 +71,11 @@ std::stop_token PartitionTable::LossOf(const Grant& grant, Time now) {
 
 // --- instructions ---
 
-void PartitionTable::Add(const Shard& shard, int64_t token) {
+void PartitionTable::Add(const Shard& shard, int64_t token, std::string topic_id) {
   // The controller grants a resized topic only after all claims on the old one have ended.
   partition_counts_[shard.topic] = shard.partition_count;
   Row& row = RowOf(shard);
-  row.queued = Tenure{.shard = shard, .token = token};
+  row.queued = Tenure{.shard = shard, .token = token, .topic_id = std::move(topic_id)};
   Schedule(row);
 }
 
@@ -178,6 +178,7 @@ std::optional<PartitionTable::Task> PartitionTable::Start(const Group& group, Ti
   if (row.current.has_value()) {
     task.shard = row.current->shard;
     task.token = row.current->token;
+    task.topic_id = row.current->topic_id;
   } else {
     task.shard = (row.step == kCancel ? row.prepared : row.incoming).value();
   }

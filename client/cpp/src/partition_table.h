@@ -47,6 +47,7 @@ class PartitionTable {
     int64_t token = 0;  // for kOpen and kClose
     Time start{};
     bool needs_preparing = false;  // a kOpen step calls `on_prepare` first
+    std::string topic_id = {};     // see Grant
   };
 
   PartitionTable(int concurrency, bool has_on_prepare)
@@ -63,7 +64,7 @@ class PartitionTable {
   std::vector<std::stop_source> TakeLosses() { return std::exchange(losses_, {}); }
 
   // --- instructions ---
-  void Add(const Shard& shard, int64_t token);
+  void Add(const Shard& shard, int64_t token, std::string topic_id = {});
   void LoseIf(const std::function<bool(const Shard&, int64_t token)>& is_lost);
   void LoseAll();
   // Sets the grants to release. An open one is served until its `on_lost` begins. Returns how many
@@ -107,6 +108,7 @@ class PartitionTable {
   struct Tenure {
     Shard shard;
     int64_t token = 0;
+    std::string topic_id;  // see Grant
     bool is_open = false;  // `on_gained` has returned
     bool is_lost = false;
     bool has_claim = true;          // see EndClaims

@@ -7,7 +7,7 @@ from typing import Iterable, Mapping
 from . import v1
 from .broker_session import CALL_S, BrokerSession
 from .errors import CallError
-from .grant import Grant
+from .grant import Grant, LeaderGrant
 from .methods import Methods
 from .outage import OutageLog
 from .snapshot import Partition, Snapshot, Topic
@@ -113,7 +113,7 @@ class IsrKeeper:
         own = snapshot.brokers.get(self._session.broker_id)
         if own is None or own.epoch != self._session.epoch:
             return {}  # any leaderships are those of another process
-        return {Grant(topic.name, index, partition.leader_epoch):
+        return {LeaderGrant.of(topic.name, topic.id, index, partition.leader_epoch):
                 _Leadership(snapshot.position.generation, topic.id, partition,
                             min(_effective_min_isr(snapshot, topic), len(partition.replicas)))
                 for topic in topics for index, partition in topic.partitions.items()

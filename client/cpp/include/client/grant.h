@@ -3,6 +3,7 @@
 #include <compare>
 #include <cstdint>
 #include <string>
+#include <tuple>
 
 #include "kvorum/v1/metadata.pb.h"
 
@@ -15,17 +16,27 @@ struct Grant {
   // The fencing token, which is higher for each later grant of the partition. On a replicated topic
   // it is the leader epoch.
   int64_t token = 0;
+  std::string topic_id = {};  // of a replicated topic; comparisons ignore it
 
-  // Returns a precondition that holds while this grant of an exclusive topic lasts.
+  // Returns a precondition that holds while this grant lasts.
   v1::Precondition guard() const {
     v1::Precondition precondition;
+    if (!topic_id.empty()) {
+      precondition.mutable_partition_leader()->set_topic_id(topic_id);
+      precondition.mutable_partition_leader()->set_partition_index(partition);
+      precondition.mutable_partition_leader()->set_leader_epoch(static_cast<int32_t>(token));
+      return precondition;
+    }
     precondition.mutable_claim()->set_topic(topic);
     precondition.mutable_claim()->set_partition_index(partition);
     precondition.mutable_claim()->set_token(token);
     return precondition;
   }
 
-  friend auto operator<=>(const Grant&, const Grant&) = default;
+  friend std::strong_ordering operator<=>(const Grant& a, const Grant& b) {
+    return std::tie(a.topic, a.partition, a.token) <=> std::tie(b.topic, b.partition, b.token);
+  }
+  friend bool operator==(const Grant& a, const Grant& b) { return std::is_eq(a <=> b); }
 };
 
 // A partition that a node is about to own. It gives no permission to serve or change the partition.

@@ -1,5 +1,6 @@
 package kvorum.client;
 
+import com.google.protobuf.ByteString;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.HashMap;
@@ -161,15 +162,21 @@ public final class IsrKeeper {
         continue;
       }
       int minIsr = effectiveMinIsr(snapshot, topic);
+      String topicId = idText(topic.id());
       topic.partitions().forEach((index, partition) -> {
         if (partition.getLeader() == own.getBrokerId()) {
-          found.put(new Grant(topic.name(), index, partition.getLeaderEpoch()),
+          found.put(new Grant(topic.name(), index, partition.getLeaderEpoch(), topicId),
               new Leadership(snapshot.position().getGeneration(), partition,
                   Math.min(minIsr, partition.getReplicasCount())));
         }
       });
     }
     return found;
+  }
+
+  private static String idText(ByteString id) {
+    ByteBuffer bytes = id.asReadOnlyByteBuffer();
+    return new UUID(bytes.getLong(), bytes.getLong()).toString();
   }
 
   private static int effectiveMinIsr(MetadataSnapshot snapshot, CachedTopic topic) {
@@ -193,9 +200,8 @@ public final class IsrKeeper {
     if (led.isRecovering() ? !hasRecovered : isr.equals(committed)) {
       return;
     }
-    ByteBuffer topicId = led.partition.getTopicId().asReadOnlyByteBuffer();
     var item = AlterPartitionRequest.Item.newBuilder()
-        .setTopicId(new UUID(topicId.getLong(), topicId.getLong()).toString())
+        .setTopicId(idText(led.partition.getTopicId()))
         .setPartitionIndex(grant.partition())
         .setLeaderEpoch(led.partition.getLeaderEpoch())
         .setPartitionEpoch(led.partition.getPartitionEpoch());
