@@ -13,6 +13,7 @@
 #include "server/commands/common/paging.h"
 #include "server/commands/configs/config_conflicts.h"
 #include "server/commands/configs/configs_commands.h"
+#include "server/commands/configs/custom_configs.h"
 #include "server/commands/configs/kafka_config_rules.h"
 #include "server/metadata/common/request_checks.h"
 #include "server/metadata/configs/config_key_tables.h"
@@ -116,6 +117,9 @@ absl::Status FillResult(const MetadataImage& image, const v1::DescribeConfigsReq
       const ConfigKeyInfo* key = FindClusterConfigKey(image, type, stored->name());
       if (stored->has_secret()) {
         result.add_hidden_names(stored->name());
+      } else if (const auto custom =
+                     FindCustomConfigKey(image, {type, item.resource().name(), stored->name()})) {
+        *result.add_configs() = Describe(lookup, item.resource(), *custom, request);
       } else if (key != nullptr && FindInKeyTable(ConfigKeysOf(type), key->name) == nullptr) {
         *result.add_configs() = Describe(lookup, item.resource(), *key, request);
       }
@@ -130,8 +134,9 @@ absl::Status FillResult(const MetadataImage& image, const v1::DescribeConfigsReq
           ErrorReason::INVALID_REQUEST,
           fmt::format("config {} is named more than once; name it once", ShownText(name)));
     }
-    const ConfigKeyInfo* key = FindConfigKey(item.resource().type(), name);
     const ConfigKey stored{item.resource().type(), item.resource().name(), name};
+    const std::optional<ConfigKeyInfo> custom = FindCustomConfigKey(image, stored);
+    const ConfigKeyInfo* key = custom.has_value() ? &*custom : FindConfigKey(stored.type, name);
     if (key == nullptr && image.configs().Find(stored) != nullptr &&
         !image.configs().HoldsSecret(stored)) {
       key = FindClusterConfigKey(image, stored.type, name);

@@ -8,6 +8,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/commands/configs/custom_configs.h"
 #include "server/commands/configs/kafka_config_rules.h"
 #include "server/commands/partitions/election_rules.h"
 #include "server/commands/topics/minimum_isr.h"
@@ -21,11 +22,13 @@ using ConfigOperation = v1::AlterConfigsRequest::Operation;
 
 absl::Status UnknownKey(const MetadataImage& image, v1::ConfigResourceType type,
                         std::string_view name) {
+  const bool is_kafka = image.kafka().is_enabled();
+  const bool takes_custom = !is_kafka && type == v1::CONFIG_RESOURCE_TYPE_TOPIC;
   return MakeError(
-      image.kafka().is_enabled() ? KafkaReasonForUnknownKey(type) : ErrorReason::INVALID_CONFIG,
+      is_kafka ? KafkaReasonForUnknownKey(type) : ErrorReason::INVALID_CONFIG,
       fmt::format("config {} is not known for this kind of resource; describe the "
-                  "resource to see those that are",
-                  ShownText(name)));
+                  "resource to see those that are{}",
+                  ShownText(name), takes_custom ? ", or name your own custom.NAME" : ""));
 }
 
 // Returns `value` as it is stored, or the reason why this cluster does not accept it.
@@ -170,7 +173,9 @@ absl::Status ResourcePlan::Add(std::string_view name,
   if (is_kafka_) {
     KVORUM_RETURN_IF_ERROR(CheckKafkaOperation(image_, resource_, operation));
   }
-  const ConfigKeyInfo* key = FindClusterConfigKey(image_, resource_.type(), name);
+  const std::optional<ConfigKeyInfo> custom = FindCustomConfigKey(image_, KeyFor(name));
+  const ConfigKeyInfo* key =
+      custom.has_value() ? &*custom : FindClusterConfigKey(image_, resource_.type(), name);
   // A config that was stored as a secret remains one even if a later release knows the key. A Kafka
   // cluster still validates it.
   if (key == nullptr ? IsSecret(resource_.type(), name) : !is_kafka_ && HoldsSecret(name)) {

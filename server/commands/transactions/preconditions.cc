@@ -10,6 +10,7 @@
 #include "server/base/status_macros.h"
 #include "server/base/uuid.h"
 #include "server/commands/claims/claims_commands.h"
+#include "server/commands/configs/custom_configs.h"
 #include "server/commands/entries/entries_commands.h"
 #include "server/commands/entries/entry_ranges.h"
 #include "server/commands/sessions/locks.h"
@@ -83,13 +84,15 @@ absl::Status Check(const MetadataImage& image, const v1::Precondition::TopicIs& 
 }
 
 absl::Status Check(const MetadataImage& image, const v1::Precondition::ConfigIs& config) {
-  const ConfigKeyInfo* key = FindConfigKey(config.resource().type(), config.name());
+  const ConfigKey stored{config.resource().type(), config.resource().name(), config.name()};
+  const std::optional<ConfigKeyInfo> custom = FindCustomConfigKey(image, stored);
+  const ConfigKeyInfo* key =
+      custom.has_value() ? &*custom : FindConfigKey(stored.type, stored.name);
   if (key == nullptr) {
     return InvalidRequest(
         fmt::format("config {} is not known for this kind of resource", ShownText(config.name())));
   }
-  const std::string* current =
-      image.configs().Find({config.resource().type(), config.resource().name(), key->name});
+  const std::string* current = image.configs().Find(stored);
   const bool holds =
       config.has_value() ? current != nullptr && *current == config.value() : current == nullptr;
   if (holds) {
