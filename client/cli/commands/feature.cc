@@ -1,6 +1,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
+#include <climits>
 #include <map>
 #include <memory>
 #include <set>
@@ -91,7 +93,37 @@ ExitCode Update(const CommandContext& context, const FeatureArgs& args,
                 });
 }
 
+// Names the brokers that the controller takes to know every record. Kafka brokers receive
+// translated records, and ephemeral nodes cannot declare a level.
+void WarnOfUndeclaredBrokers(const CommandContext& context) {
+  const Result<v1::ListBrokersResponse> answer = ListBrokers(context, INT_MAX);
+  if (!answer.ok()) {
+    context.err << "warning: cannot list the brokers to check their levels\n";
+    return;
+  }
+  std::vector<int32_t> undeclared;
+  for (const v1::BrokerInfo& broker : answer->brokers()) {
+    if (!broker.ephemeral() &&
+        std::ranges::none_of(broker.features(), [](const v1::SupportedFeature& feature) {
+          return feature.name() == "metadata.version" || feature.name() == "kafka.metadata.version";
+        })) {
+      undeclared.push_back(broker.broker_id());
+    }
+  }
+  if (!undeclared.empty()) {
+    context.err << fmt::format(
+        "warning: these brokers declare no metadata.version, so they are assumed to know the "
+        "records of every level: {}\n",
+        fmt::join(undeclared, ", "));
+  }
+}
+
 ExitCode Upgrade(const CommandContext& context, const FeatureArgs& args) {
+  if (std::ranges::any_of(args.levels, [](const std::string& text) {
+        return text.starts_with("metadata.version=");
+      })) {
+    WarnOfUndeclaredBrokers(context);
+  }
   return Update(context, args, v1::FEATURE_UPGRADE_TYPE_UPGRADE);
 }
 

@@ -39,6 +39,7 @@ v1::BrokerInfo ToInfo(const Broker& broker, const QueryContext& context) {
   }
   info.set_rack(broker.rack);
   info.mutable_topics()->Assign(broker.topics.begin(), broker.topics.end());
+  info.mutable_features()->Assign(broker.features.begin(), broker.features.end());
   info.set_name(broker.name);
   info.set_ephemeral(broker.is_ephemeral);
   info.set_fenced(broker.is_fenced);
