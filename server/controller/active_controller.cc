@@ -43,7 +43,7 @@ ActiveController::ActiveController(const ControllerConfig& config, uint64_t gene
       plan_(log, config.max_recent_changes, config.max_idle_interval, generation),
       brokers_(
           config.broker_session_timeout, plan_,
-          [this](BrokerId broker) { replies_.OnReport(broker); }, config.broker_network),
+          [this](BrokerId broker) { OnBrokerProgress(broker); }, config.broker_network),
       replies_(config_, generation, plan_, log, brokers_.sessions()),
       sessions_(
           {config_, plan_, replies_, [this](Now now) { return MakeContext(now); }, generation}),
@@ -172,6 +172,7 @@ void ActiveController::Deactivate() {
   balancing_.Stop();
   unclean_elections_.Stop();
   replies_.FailPending();
+  tracer_.Stop();
   audit_.OnDeactivated();
 }
 
@@ -313,6 +314,24 @@ void ActiveController::Refuse(Now now, absl::Status error, const RequestContext&
 
 // --- commits and time ---
 
+void ActiveController::TraceTurn(Now now) {
+  if (!is_active() || !tracer_.is_following()) {
+    return;
+  }
+  brokers_.Advance(now.now);
+  tracer_.OnAppended(log_.log_end_offset());
+  log_.VisitSyncedEnds([this](NodeId voter, Offset end) {
+    tracer_.OnReached(v1::WriteStep::KIND_SYNCED, voter.value(), end);
+  });
+}
+
+void ActiveController::OnBrokerProgress(BrokerId broker) {
+  if (const std::optional<Offset> applied = brokers_.sessions().AppliedOffset(broker)) {
+    tracer_.OnReached(v1::WriteStep::KIND_CONFIRMED, broker.value(), *applied);
+  }
+  replies_.OnReport(broker);
+}
+
 void ActiveController::OnCommitted(Now now, ImagePtr committed) {
   if (!is_active()) {
     return;
@@ -320,6 +339,7 @@ void ActiveController::OnCommitted(Now now, ImagePtr committed) {
   plan_.OnCommitted(std::move(committed));
   brokers_.Advance(now.now);
   brokers_.OnCommitted();
+  tracer_.OnReached(v1::WriteStep::KIND_COMMITTED, 0, plan_.committed_end());
   audit_.OnCommitted(plan_.committed_end());
   if (Follow(*plan_.committed(), committed_brokers_)) {
     replies_.OnBrokersChanged();

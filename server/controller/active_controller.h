@@ -24,6 +24,7 @@
 #include "server/controller/partition_sweep.h"
 #include "server/controller/request_context.h"
 #include "server/controller/request_history.h"
+#include "server/controller/write_tracer.h"
 #include "server/leader/leader_duty.h"
 #include "server/leader/log_appender.h"
 #include "server/leader/plan.h"
@@ -73,6 +74,14 @@ class ActiveController {
   void SetPropagationObserver(std::function<void(Duration)> observer) {
     replies_.SetPropagationObserver(std::move(observer));
   }
+
+  // Sets the observer that gets a line with the timeline of a slow write.
+  void SetSlowWriteObserver(WriteTracer::Observer tell) {
+    tracer_.SetSlowWriteObserver(std::move(tell));
+  }
+  // Adds this turn's appends and the voters' progress to the timelines of writes. Call it before
+  // the turn's commits are applied.
+  void TraceTurn(Now now);
 
   // Sets the observer that gets a line for each committed change to ACLs, credentials or features.
   void SetAuditObserver(AuditTrail::Observer tell) { audit_.SetObserver(std::move(tell)); }
@@ -213,6 +222,7 @@ class ActiveController {
 
   CommandContext MakeContext(Now now, const Caller* caller = nullptr);
   CommandAccount MakeAccount(Now now, const RequestContext& context);
+  void OnBrokerProgress(BrokerId broker);
   bool MustRaiseLevel(const MetadataImage& image) const;
   absl::Status CheckLevelRaise(const MetadataImage& image) const;
   // Gives a new log its level, or raises the level of an earlier release's log.
@@ -231,6 +241,7 @@ class ActiveController {
   // The last committed images, used to detect whether a commit changed them.
   SharedImage<BrokersImage> committed_brokers_;
   SharedImage<AclsImage> committed_acls_;
+  WriteTracer tracer_{[this] { return brokers_.sessions().now(); }};
   BrokerSupervisor brokers_;
   DeferredReplies replies_;
   ClientSessions sessions_;

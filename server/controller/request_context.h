@@ -33,6 +33,8 @@ struct RequestContext {
   bool is_behind_proxy = false;
   // The gRPC name of the connection's other end. It is set only for HoldSession.
   std::string peer = std::string();
+  TimePoint arrival{};                      // at the listener; zero if it was not measured
+  std::string traceparent = std::string();  // the W3C header of that name, for the log
 
   // Returns the owner of the resources that the request holds. It borrows from this context.
   BudgetOwner owner() const { return BudgetOwnerOf(caller.get(), address); }

@@ -134,6 +134,8 @@ void ActiveController::Write(Now now, const Command& command, const Request& req
     done(wait.ok() ? id.status() : wait.status());
     return;
   }
+  done = tracer_.Follow({Request::descriptor()->name(), options, context, *id, arrival.log_end},
+                        std::move(done));
   // Authorize against the plan, which orders writes and permission changes, so that permissions
   // cannot change between the check and the write.
   AuthorizationResult authorization =

@@ -34,6 +34,8 @@ class LogAppender {
   virtual std::vector<VoterLevels> voter_levels() const { return {}; }
   // Returns a voter or an observer whose data untrusted callers can read, if there is one.
   virtual std::optional<NodeId> FindExposedNode() const { return std::nullopt; }
+  // Calls `visit` for each voter with the end of what it is known to have on disk.
+  virtual void VisitSyncedEnds(const std::function<void(NodeId, Offset)>& /*visit*/) const {}
   // Returns the epochs of the retained log. If the result is empty, no ancestry is recorded.
   virtual EpochSpans epoch_spans() const { return {}; }
   // Returns OK if the log contains a position with that generation, epoch and offset.

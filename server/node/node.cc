@@ -57,6 +57,13 @@ class Node::Appender : public controller::LogAppender {
     }
     return std::nullopt;
   }
+  void VisitSyncedEnds(const std::function<void(NodeId, Offset)>& visit) const override {
+    for (const auto& [id, voter] : core_.voters().voters()) {
+      if (const std::optional<Offset> end = core_.synced_end(voter.key)) {
+        visit(id, *end);
+      }
+    }
+  }
   EpochSpans epoch_spans() const override {
     EpochSpans spans;
     Offset start = core_.log_start_offset();
@@ -209,6 +216,8 @@ Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Rand
   });
   controller_.SetServiceObserver(
       [this](const std::string& line) { ports_.observer.OnServiceEvent(line); });
+  controller_.SetSlowWriteObserver(
+      [this](const std::string& line) { ports_.observer.OnSlowWrite(line); });
   controller_.SetAuditObserver(
       [this](const std::string& line) { ports_.observer.OnAudited(line); });
   controller_.balance().SetBackground(
@@ -456,6 +465,7 @@ void Node::PublishLeader() {
 }
 
 void Node::EndTurn(Now now) {
+  controller_.TraceTurn(now);
   // Executing effects can cause new ones, such as an activation or the answer to a read.
   while (!executor_.failed()) {
     forwarder_.Step(now);

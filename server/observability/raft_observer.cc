@@ -124,6 +124,8 @@ void RaftObserver::OnFencing(BrokerId broker, std::string_view reason) {
 
 void RaftObserver::OnAudited(const std::string& line) { LogInfo("audit", "{}", line); }
 
+void RaftObserver::OnSlowWrite(const std::string& line) { LogInfo("controller", "{}", line); }
+
 void RaftObserver::OnServiceEvent(const std::string& line) { LogInfo("services", "{}", line); }
 
 }  // namespace kvorum

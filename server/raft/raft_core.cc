@@ -212,6 +212,18 @@ TimePoint RaftCore::NextDeadline() const {
   return std::min({role, shutdown, transfer, CommittedPositionDeadline(state)});
 }
 
+std::optional<Offset> RaftCore::synced_end(const ReplicaKey& replica) const {
+  const Leader* leader = std::get_if<Leader>(&state_->role);
+  if (leader == nullptr) {
+    return std::nullopt;
+  }
+  if (replica == state_->config.self) {
+    return state_->log.durable_end();
+  }
+  const auto found = leader->progress.find(replica);
+  return found == leader->progress.end() ? std::nullopt : found->second.log_end_offset();
+}
+
 RaftDescription RaftCore::Describe() const {
   const RaftState& state = *state_;
   RaftDescription description;

@@ -149,6 +149,8 @@ class RaftCore {
   // which starts unknown).
   std::optional<Offset> high_watermark() const;
   const VoterSet& voters() const;
+  // Returns the end of what `replica` has on disk, or nullopt unless this node leads and knows it.
+  std::optional<Offset> synced_end(const ReplicaKey& replica) const;
   // Frozen ones, oldest first; the log starts at the first if it does not start at 0.
   const std::vector<SnapshotManifest>& snapshots() const;
   // The oldest one that a replica copies from this leader: the log should not start beyond it.

@@ -201,6 +201,7 @@ void EnqueueInTurn(NodeRunner& runner, EventLoop::Turn& turn, uint64_t owner, co
   // The time in the queue is measured for one request in 16.
   thread_local uint32_t calls = 0;
   const TimePoint queued = calls++ % 16 == 0 ? meter.begin : TimePoint();
+  context.arrival = meter.begin;
   runner.Call(
       turn, lane, std::move(done),
       [handle = kind.handle, request = std::move(request), context = std::move(context), queued,

@@ -69,7 +69,7 @@ ARROWS = {
     "server/shards": (["server/base", *STATE_MACHINE, "server/leader", "kvorum/v1", ADDRESS_TEXT], PURE),
     "server/controller/balance": (["server/base", *STATE_MACHINE, "kvorum/v1", BALANCE], PURE),
     "server/controller": (["server/base", *STATE_MACHINE, "server/leader", "server/shards",
-                           "server/controller/balance", "kvorum/v1", ADDRESS_TEXT], PURE),
+                           "server/controller/balance", "kvorum/v1", ADDRESS_TEXT, f"{TEXT}/step_text.h"], PURE),
     "server/publish": (["server/base", *STATE_MACHINE, "kvorum/v1", TEXT], PURE),
     "server/backup": (["server/base", "server/metadata", "storage/types", "kvorum/v1"], PURE),
     "server/identity": (["server/base", "storage/types"], PURE + NO_PROTOBUF),

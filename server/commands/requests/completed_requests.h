@@ -36,6 +36,7 @@ uint64_t BodyHash(Request request) {
   v1::WriteOptions& options = *request.mutable_options();
   options.clear_request_id();
   options.clear_first_attempt_age_ms();
+  options.clear_return_timeline();
   options.clear_wait();
   options.clear_wait_timeout();
   options.clear_wait_count();

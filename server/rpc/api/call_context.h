@@ -9,6 +9,7 @@
 #include "server/base/status_macros.h"
 #include "server/rpc/transport/callers.h"
 #include "server/rpc/transport/security.h"
+#include "server/rpc/transport/traceparent.h"
 #include "server/runtime/clock.h"
 #include "server/runtime/node_runner.h"
 
@@ -19,7 +20,8 @@ inline absl::StatusOr<RequestContext> ContextOf(Security& security,
                                                 const grpc::CallbackServerContext& call) {
   KVORUM_ASSIGN_OR_RETURN(CallerPtr caller, security.FindCaller(call));
   RequestContext context{.deadline = DeadlineFromSystemTime(call.deadline()),
-                         .caller = std::move(caller)};
+                         .caller = std::move(caller),
+                         .traceparent = std::string(TraceparentOf(call))};
   if (context.caller == nullptr) {
     context.address = AddressOf(call.peer());
   }

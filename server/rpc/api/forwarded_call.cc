@@ -6,6 +6,7 @@
 
 #include "server/base/errors.h"
 #include "server/rpc/transport/callers.h"
+#include "server/rpc/transport/traceparent.h"
 #include "server/rpc/transport/transport_options.h"
 #include "server/runtime/clock.h"
 
@@ -59,6 +60,9 @@ void DescribeOrigin(const Security& security, const grpc::CallbackServerContext&
       !issuers.empty() && BytesOf(evidence) + issuers.size() <= kMaxEvidenceBytes) {
     forwarded.AddMetadata(kOriginIssuersHeader, issuers);
   }
+  if (const std::string_view traceparent = TraceparentOf(original); !traceparent.empty()) {
+    forwarded.AddMetadata(kTraceparentHeader, std::string(traceparent));
+  }
   forwarded.AddMetadata(
       kOriginDelayHeader,
       std::to_string(std::chrono::ceil<std::chrono::milliseconds>(delay).count()));
@@ -67,7 +71,8 @@ void DescribeOrigin(const Security& security, const grpc::CallbackServerContext&
 absl::StatusOr<RequestContext> OriginOf(Security& security,
                                         grpc::CallbackServerContext& forwarded) {
   RequestContext context{.deadline = DeadlineFromSystemTime(forwarded.deadline()),
-                         .address = std::string(HeaderOfCall(forwarded, kOriginAddressHeader))};
+                         .address = std::string(HeaderOfCall(forwarded, kOriginAddressHeader)),
+                         .traceparent = std::string(TraceparentOf(forwarded))};
   const absl::StatusOr<CallerPtr> caller = security.FindForwardedCaller(
       forwarded,
       {.address = context.address,
