@@ -243,9 +243,9 @@ until (($(active) >= 3)); do
 done
 
 echo
-echo "== a topic"
+echo "== a topic, and the steps of the write that creates it"
 if ! "${ctl[@]}" topic get quickstart >/dev/null 2>&1; then
-    "${ctl[@]}" topic create quickstart --partitions 6 --replication-factor 3
+    "${ctl[@]}" topic create quickstart --partitions 6 --replication-factor 3 --wait applied --timeline
 fi
 "${ctl[@]}" topic get quickstart
 echo
@@ -297,7 +297,7 @@ echo
 echo "== the live stream (Ctrl-C ends everything). In another terminal:"
 echo "   export KVORUM_ENDPOINTS=$endpoints"
 ((secure)) && echo "   export KVORUM_TLS_DIRECTORY=$KVORUM_TLS_DIRECTORY"
-echo "   $bin/kvorumctl topic create orders --partitions 6 --replication-factor 3"
+echo "   $bin/kvorumctl topic create orders --partitions 6 --replication-factor 3 --wait applied --timeline"
 echo "   kill -9 ${pids[0]}   # controller 1; logs are in $data_dir"
 "${ctl[@]}" watch --from now &
 watch_pid=$!

@@ -22,6 +22,7 @@
 #include "client/cli/shell/completion.h"
 #include "client/cli/shell/contexts.h"
 #include "client/cli/shell/yaml_output.h"
+#include "client/common/text/step_text.h"
 #include "client/common/text/value_parser.h"
 #include "client/flags/command_tree.h"
 #include "client/flags/number_options.h"
@@ -69,6 +70,8 @@ void AddGlobalOptions(CLI::App& app, CommandContext& context) {
       ->transform(CLI::CheckedTransformer(waits, CLI::ignore_case))
       ->envname("KVORUM_WAIT")
       ->default_str("committed");
+  app.add_flag("--timeline", context.shows_timeline,
+               "Print when the voters and brokers reached a write, by the leader's clock");
   app.add_option("--reason", context.reason, "Record this reason for a write in the log")
       ->envname("KVORUM_REASON");
   app.add_option("--command-config", context.command_config,
@@ -243,6 +246,7 @@ ExitCode CommandContext::LeaveUnchanged(const std::string& why) const {
 v1::WriteOptions CommandContext::MakeWriteOptions() const {
   v1::WriteOptions options;
   options.set_reason(reason);
+  options.set_return_timeline(shows_timeline);
   options.set_validate_only(dry_run);
   if (waits_for_brokers) {
     options.set_wait(v1::WAIT_APPLIED_BY_ALL);
@@ -253,6 +257,11 @@ v1::WriteOptions CommandContext::MakeWriteOptions() const {
 }
 
 ExitCode CommandContext::ReportPropagation(const v1::ResponseHeader& header) const {
+  if (!json()) {
+    for (const v1::WriteStep& step : header.timeline()) {
+      out << fmt::format("{:>10}  {}\n", StepTime(step), StepText(step));
+    }
+  }
   if (!header.has_propagation()) {
     return ExitCode::kOk;
   }

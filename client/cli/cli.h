@@ -40,6 +40,7 @@ struct CommandContext {
 
   bool waits_for_brokers = false;     // --wait applied
   bool waits_until_finished = false;  // --wait finished
+  bool shows_timeline = false;        // --timeline
   bool has_timeout_flag = false;      // --timeout is on the command line
   bool dry_run = false;               // see AddDryRunFlag
   // The variables that make a child process use the connection flags of the command line.
