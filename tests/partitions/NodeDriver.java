@@ -142,6 +142,9 @@ public final class NodeDriver {
       case "owned" -> owned(words[1], Integer.parseInt(words[2]));
       case "route" -> route(words[1].getBytes(StandardCharsets.UTF_8));
       case "epoch" -> List.of(counters.epoch());
+      case "guard" -> counters.grantOf("counters", 0).map(each -> each.guard().getPartitionLeader())
+          .map(each -> List.of(each.getTopicId(), each.getPartitionIndex(), each.getLeaderEpoch()))
+          .orElseThrow();
       case "errors" -> List.of(errorOf(shards), errorOf(counters));
       case "key" -> List.of(shards.grantFor("shards", words[1].getBytes(StandardCharsets.UTF_8))
           .map(Grant::partition).orElse(-1));

@@ -17,6 +17,7 @@ The Node's other timeouts equal its lease. It answers each of these commands wit
     owned TOPIC COUNT    the time before the check, and each partition's token or -1
     route KEY            the partition and the address
     epoch, errors        the ReplicatedNode's broker epoch; why the nodes have failed
+    guard                the topic id, partition and leader epoch in the guard of the grant of counters 0
     refuse PARTITION     makes on_prepare and on_gained fail for that partition
     hang PARTITION       makes them hang, until another partition is named
     delay CALLBACK MS    sets the duration of the callback "prepare", "gained" or "lost" for shards

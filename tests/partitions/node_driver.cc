@@ -147,6 +147,11 @@ class Driver {
     if (command == "epoch") {
       return std::to_string(counters_.epoch());
     }
+    if (command == "guard") {
+      const auto leader = counters_.GrantOf("counters", 0).value().guard().partition_leader();
+      return fmt::format("{} {} {}", leader.topic_id(), leader.partition_index(),
+                         leader.leader_epoch());
+    }
     if (command == "errors") {
       return shards_.error() + " " + counters_.error();
     }

@@ -131,6 +131,9 @@ class Driver:
                 return [self.router.partition_for(key), self.router.address_for(key)]
             case ["epoch"]:
                 return [self.counters.epoch]
+            case ["guard"] if replicated := self.counters.grant_of("counters", 0):
+                leader = replicated.guard.partition_leader
+                return [leader.topic_id, leader.partition_index, leader.leader_epoch]
             case ["errors"]:
                 return [self.shards.error or "", self.counters.error or ""]
             case ["refuse", partition]:

@@ -3,6 +3,7 @@
 
 Usage: node_test.py BIN_DIR cpp|python|java|go
 """
+import json
 import random
 import re
 import signal
@@ -172,6 +173,24 @@ class NodeTest(Scenario):
         token = self.until(lambda: b.owned("counters"))[0]
         self.assertEqual(b.report("required", 0, token), set())
         self.until(lambda: b.report("recovered", 0, token) == {102})
+
+    def test_the_guard_of_a_deposed_leader_fails(self):
+        def write(guard):
+            condition = dict(zip(("topic_id", "partition_index", "leader_epoch"), guard))
+            file = self.quorum.folder / "commit.json"
+            file.write_text(json.dumps({"operations": [{"put_entry": {"key": "offset"}}],
+                                        "preconditions": [{"partition_leader": condition}]}))
+            return self.quorum.try_ctl("commit", "--file", file)
+
+        a, b = self.start(LONG_LEASE_S, LONG_LEASE_S)
+        self.fleet.create_counters(1, "--wait=applied")
+        self.until(lambda: a.owned("counters"))
+        old = a.ask("guard")
+        self.assertEqual(write(old).returncode, 0)
+        self.quorum.ctl("broker", "drain", str(a.replica_id))
+        self.until(lambda: b.owned("counters"))
+        self.assertIn("has no leader in epoch", write(old).stderr)
+        self.assertEqual(write(b.ask("guard")).returncode, 0)
 
     def test_one_address_is_enough(self):
         self.start(size=3)
