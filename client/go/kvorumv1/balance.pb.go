@@ -441,7 +441,7 @@ type BalanceStatus struct {
 	Brokers             []*BalanceStatus_Broker `protobuf:"bytes,11,rep,name=brokers,proto3" json:"brokers,omitempty"`
 	AwaitsSizes         bool                    `protobuf:"varint,12,opt,name=awaits_sizes,json=awaitsSizes,proto3" json:"awaits_sizes,omitempty"`                                    // an active Kafka broker has not been asked for its sizes yet
 	StalledMoves        int32                   `protobuf:"varint,13,opt,name=stalled_moves,json=stalledMoves,proto3" json:"stalled_moves,omitempty"`                                 // cancelled in the last 30 minutes because they made no progress
-	Outcome             *BalanceOutcome         `protobuf:"bytes,14,opt,name=outcome,proto3" json:"outcome,omitempty"`                                                                // absent if there is none; below level 8, a failover loses it
+	Outcome             *BalanceOutcome         `protobuf:"bytes,14,opt,name=outcome,proto3" json:"outcome,omitempty"`                                                                // absent if there is none
 	HealingLacksSizesOf []int32                 `protobuf:"varint,15,rep,packed,name=healing_lacks_sizes_of,json=healingLacksSizesOf,proto3" json:"healing_lacks_sizes_of,omitempty"` // active brokers, if healing is on
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
@@ -1051,7 +1051,7 @@ func (x *BalanceChange_SetReplicas) GetReplicationFactor() int32 {
 }
 
 // Starts reassignments once their brokers have applied a throttle, which is removed afterwards.
-// If one is invalid, none starts. Repeating a running one changes its rate. Needs level 8.
+// If one is invalid, none starts. Repeating a running one changes its rate.
 type BalanceChange_Reassign struct {
 	state              protoimpl.MessageState              `protogen:"open.v1"`
 	Partitions         []*BalanceChange_Reassign_Partition `protobuf:"bytes,1,rep,name=partitions,proto3" json:"partitions,omitempty"` // at most 1,000 can run at a time

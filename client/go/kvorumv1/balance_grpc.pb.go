@@ -30,8 +30,8 @@ const (
 //
 // Moves replicas to reach the goals that an operator has stored. Only the active controller answers.
 type BalanceServiceClient interface {
-	// Changes the goals or the settings, and needs metadata.version 7. It returns before any replica
-	// has moved. An impossible goal fails with UNSAFE_OPERATION and changes nothing.
+	// Changes the goals or the settings. It returns before any replica has moved. An impossible
+	// goal fails with UNSAFE_OPERATION and changes nothing.
 	AlterBalance(ctx context.Context, in *AlterBalanceRequest, opts ...grpc.CallOption) (*AlterBalanceResponse, error)
 	// Returns the progress, or the plan that a change would lead to.
 	DescribeBalance(ctx context.Context, in *DescribeBalanceRequest, opts ...grpc.CallOption) (*DescribeBalanceResponse, error)
@@ -97,8 +97,8 @@ func (c *balanceServiceClient) ReportSizes(ctx context.Context, in *ReportSizesR
 //
 // Moves replicas to reach the goals that an operator has stored. Only the active controller answers.
 type BalanceServiceServer interface {
-	// Changes the goals or the settings, and needs metadata.version 7. It returns before any replica
-	// has moved. An impossible goal fails with UNSAFE_OPERATION and changes nothing.
+	// Changes the goals or the settings. It returns before any replica has moved. An impossible
+	// goal fails with UNSAFE_OPERATION and changes nothing.
 	AlterBalance(context.Context, *AlterBalanceRequest) (*AlterBalanceResponse, error)
 	// Returns the progress, or the plan that a change would lead to.
 	DescribeBalance(context.Context, *DescribeBalanceRequest) (*DescribeBalanceResponse, error)

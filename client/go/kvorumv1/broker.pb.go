@@ -39,13 +39,11 @@ type RegisterBrokerRequest struct {
 	// level is not supported.
 	Features []*SupportedFeature `protobuf:"bytes,20,rep,name=features,proto3" json:"features,omitempty"`
 	// The topics that the broker serves, at most 10,000. They need not exist yet. An empty list means
-	// all replicated topics, unless the broker has a lease. Below metadata.version 9, this field and the
-	// next are ignored.
+	// all replicated topics, unless the broker has a lease.
 	Topics []string `protobuf:"bytes,21,rep,name=topics,proto3" json:"topics,omitempty"`
 	Name   string   `protobuf:"bytes,22,opt,name=name,proto3" json:"name,omitempty"` // human-readable, such as a pod's name; at most 255 bytes
 	// Registers an ephemeral node, which gets a free id and a lease of this duration. It must name a
 	// topic, serves only exclusive ones, and sends no heartbeats. The registration ends with the lease.
-	// Needs metadata.version 9.
 	EphemeralLease *durationpb.Duration `protobuf:"bytes,23,opt,name=ephemeral_lease,json=ephemeralLease,proto3" json:"ephemeral_lease,omitempty"`
 	Capacity       float64              `protobuf:"fixed64,24,opt,name=capacity,proto3" json:"capacity,omitempty"` // of an ephemeral node, as in ClaimPartitionsRequest
 	unknownFields  protoimpl.UnknownFields
@@ -239,7 +237,7 @@ type HoldSessionRequest struct {
 	BrokerId    int32                  `protobuf:"varint,2,opt,name=broker_id,json=brokerId,proto3" json:"broker_id,omitempty"`
 	BrokerEpoch int64                  `protobuf:"varint,3,opt,name=broker_epoch,json=brokerEpoch,proto3" json:"broker_epoch,omitempty"`
 	// Asks to be fenced before the session expires, if the broker's process has died or its machine
-	// is lost. Such a broker also gets no new leaderships while its metadata is stalled.
+	// is lost.
 	EarlyFencing  bool `protobuf:"varint,4,opt,name=early_fencing,json=earlyFencing,proto3" json:"early_fencing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -683,8 +681,7 @@ type ClaimPartitionsRequest struct {
 	// If it is absent, every claim counts as open, and the broker as ready for every move.
 	Progress *NodeProgress `protobuf:"bytes,10,opt,name=progress,proto3" json:"progress,omitempty"`
 	// The node's size relative to the other nodes of its topics, from 0.001 to 1,000,000. It is never a
-	// limit. If it is 0, the node counts as the mean of the others. Below metadata.version 10, it is
-	// ignored.
+	// limit. If it is 0, the node counts as the mean of the others.
 	Capacity float64     `protobuf:"fixed64,11,opt,name=capacity,proto3" json:"capacity,omitempty"`
 	Load     *LoadReport `protobuf:"bytes,12,opt,name=load,proto3" json:"load,omitempty"` // if it is absent, the loads of the node's partitions are unknown
 	// Reports that the process has exited, which ends its lease at once. Only a witness on the node's
@@ -837,7 +834,7 @@ type ClaimPartitionsResponse struct {
 	IsHandingOver bool `protobuf:"varint,7,opt,name=is_handing_over,json=isHandingOver,proto3" json:"is_handing_over,omitempty"`
 	IsFenced      bool `protobuf:"varint,8,opt,name=is_fenced,json=isFenced,proto3" json:"is_fenced,omitempty"` // the broker keeps its claims, but gets no new ones
 	// True if the node has opened a partition, or there is none that it could try, until it declines
-	// one. Controllers up to release 0.4 omit it.
+	// one.
 	IsProven  *bool `protobuf:"varint,9,opt,name=is_proven,json=isProven,proto3,oneof" json:"is_proven,omitempty"`
 	IsFailing bool  `protobuf:"varint,10,opt,name=is_failing,json=isFailing,proto3" json:"is_failing,omitempty"` // the node serves nothing, and has declined the last partition that it tried
 	// All partitions that the node gets if their owners fail. It prepares them after those in `incoming`,
@@ -1155,8 +1152,8 @@ type HeartbeatResponse struct {
 	// this controller does not know its log ends. A broker that does not report them is still
 	// unfenced later.
 	WantsLogEnds bool `protobuf:"varint,6,opt,name=wants_log_ends,json=wantsLogEnds,proto3" json:"wants_log_ends,omitempty"`
-	// True if the registration has no topics, although the metadata level can store them. A broker
-	// that sent some at a lower level repeats its registration, with the same incarnation id.
+	// True if the registration has no topics. Only a broker that has kept running since it registered
+	// with release 0.3, which ignored its topics, needs to repeat the registration.
 	WantsTopics   bool `protobuf:"varint,7,opt,name=wants_topics,json=wantsTopics,proto3" json:"wants_topics,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1904,11 +1901,12 @@ type BrokerInfo struct {
 	CordonedLogDirs []string `protobuf:"bytes,19,rep,name=cordoned_log_dirs,json=cordonedLogDirs,proto3" json:"cordoned_log_dirs,omitempty"` // of `log_dirs`; they accept no new replicas
 	// Soft state of the leader: whether a crash of this Kafka broker can be detected early, as
 	// human-readable text. Empty if early fencing is off, or the broker has not been probed.
-	EarlyFencing  string   `protobuf:"bytes,30,opt,name=early_fencing,json=earlyFencing,proto3" json:"early_fencing,omitempty"`
-	Topics        []string `protobuf:"bytes,31,rep,name=topics,proto3" json:"topics,omitempty"` // see RegisterBrokerRequest
-	Name          string   `protobuf:"bytes,32,opt,name=name,proto3" json:"name,omitempty"`
-	Ephemeral     bool     `protobuf:"varint,33,opt,name=ephemeral,proto3" json:"ephemeral,omitempty"`
-	ClaimCount    int32    `protobuf:"varint,34,opt,name=claim_count,json=claimCount,proto3" json:"claim_count,omitempty"` // the partitions of exclusive topics that it has not released
+	EarlyFencing  string              `protobuf:"bytes,30,opt,name=early_fencing,json=earlyFencing,proto3" json:"early_fencing,omitempty"`
+	Topics        []string            `protobuf:"bytes,31,rep,name=topics,proto3" json:"topics,omitempty"` // see RegisterBrokerRequest
+	Name          string              `protobuf:"bytes,32,opt,name=name,proto3" json:"name,omitempty"`
+	Ephemeral     bool                `protobuf:"varint,33,opt,name=ephemeral,proto3" json:"ephemeral,omitempty"`
+	ClaimCount    int32               `protobuf:"varint,34,opt,name=claim_count,json=claimCount,proto3" json:"claim_count,omitempty"` // the partitions of exclusive topics that it has not released
+	Features      []*SupportedFeature `protobuf:"bytes,35,rep,name=features,proto3" json:"features,omitempty"`                        // see RegisterBrokerRequest
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2109,6 +2107,13 @@ func (x *BrokerInfo) GetClaimCount() int32 {
 		return x.ClaimCount
 	}
 	return 0
+}
+
+func (x *BrokerInfo) GetFeatures() []*SupportedFeature {
+	if x != nil {
+		return x.Features
+	}
+	return nil
 }
 
 type ListBrokersResponse struct {
@@ -2397,7 +2402,7 @@ const file_kvorum_v1_broker_proto_rawDesc = "" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x120\n" +
 	"\aoptions\x18\x02 \x01(\v2\x16.kvorum.v1.ReadOptionsR\aoptions\x12*\n" +
-	"\x04page\x18\x03 \x01(\v2\x16.kvorum.v1.PageRequestR\x04page\"\xce\x06\n" +
+	"\x04page\x18\x03 \x01(\v2\x16.kvorum.v1.PageRequestR\x04page\"\x87\a\n" +
 	"\n" +
 	"BrokerInfo\x12\x1b\n" +
 	"\tbroker_id\x18\x01 \x01(\x05R\bbrokerId\x12!\n" +
@@ -2425,7 +2430,8 @@ const file_kvorum_v1_broker_proto_rawDesc = "" +
 	"\x04name\x18  \x01(\tR\x04name\x12\x1c\n" +
 	"\tephemeral\x18! \x01(\bR\tephemeral\x12\x1f\n" +
 	"\vclaim_count\x18\" \x01(\x05R\n" +
-	"claimCount\"\xa6\x01\n" +
+	"claimCount\x127\n" +
+	"\bfeatures\x18# \x03(\v2\x1b.kvorum.v1.SupportedFeatureR\bfeatures\"\xa6\x01\n" +
 	"\x13ListBrokersResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12/\n" +
 	"\abrokers\x18\x02 \x03(\v2\x15.kvorum.v1.BrokerInfoR\abrokers\x12+\n" +
@@ -2534,34 +2540,35 @@ var file_kvorum_v1_broker_proto_depIdxs = []int32{
 	33, // 31: kvorum.v1.ListBrokersRequest.options:type_name -> kvorum.v1.ReadOptions
 	34, // 32: kvorum.v1.ListBrokersRequest.page:type_name -> kvorum.v1.PageRequest
 	27, // 33: kvorum.v1.BrokerInfo.endpoints:type_name -> kvorum.v1.Endpoint
-	31, // 34: kvorum.v1.ListBrokersResponse.header:type_name -> kvorum.v1.ResponseHeader
-	24, // 35: kvorum.v1.ListBrokersResponse.brokers:type_name -> kvorum.v1.BrokerInfo
-	35, // 36: kvorum.v1.ListBrokersResponse.page:type_name -> kvorum.v1.PageResponse
-	0,  // 37: kvorum.v1.BrokerService.RegisterBroker:input_type -> kvorum.v1.RegisterBrokerRequest
-	11, // 38: kvorum.v1.BrokerService.Heartbeat:input_type -> kvorum.v1.HeartbeatRequest
-	13, // 39: kvorum.v1.BrokerService.AcknowledgeMetadata:input_type -> kvorum.v1.AcknowledgeMetadataRequest
-	2,  // 40: kvorum.v1.BrokerService.HoldSession:input_type -> kvorum.v1.HoldSessionRequest
-	8,  // 41: kvorum.v1.BrokerService.ClaimPartitions:input_type -> kvorum.v1.ClaimPartitionsRequest
-	15, // 42: kvorum.v1.BrokerService.UnregisterBroker:input_type -> kvorum.v1.UnregisterBrokerRequest
-	17, // 43: kvorum.v1.BrokerService.DrainBroker:input_type -> kvorum.v1.DrainBrokerRequest
-	19, // 44: kvorum.v1.BrokerService.UndrainBroker:input_type -> kvorum.v1.UndrainBrokerRequest
-	21, // 45: kvorum.v1.BrokerService.GetBroker:input_type -> kvorum.v1.GetBrokerRequest
-	23, // 46: kvorum.v1.BrokerService.ListBrokers:input_type -> kvorum.v1.ListBrokersRequest
-	1,  // 47: kvorum.v1.BrokerService.RegisterBroker:output_type -> kvorum.v1.RegisterBrokerResponse
-	12, // 48: kvorum.v1.BrokerService.Heartbeat:output_type -> kvorum.v1.HeartbeatResponse
-	14, // 49: kvorum.v1.BrokerService.AcknowledgeMetadata:output_type -> kvorum.v1.AcknowledgeMetadataResponse
-	3,  // 50: kvorum.v1.BrokerService.HoldSession:output_type -> kvorum.v1.HoldSessionResponse
-	9,  // 51: kvorum.v1.BrokerService.ClaimPartitions:output_type -> kvorum.v1.ClaimPartitionsResponse
-	16, // 52: kvorum.v1.BrokerService.UnregisterBroker:output_type -> kvorum.v1.UnregisterBrokerResponse
-	18, // 53: kvorum.v1.BrokerService.DrainBroker:output_type -> kvorum.v1.DrainBrokerResponse
-	20, // 54: kvorum.v1.BrokerService.UndrainBroker:output_type -> kvorum.v1.UndrainBrokerResponse
-	22, // 55: kvorum.v1.BrokerService.GetBroker:output_type -> kvorum.v1.GetBrokerResponse
-	25, // 56: kvorum.v1.BrokerService.ListBrokers:output_type -> kvorum.v1.ListBrokersResponse
-	47, // [47:57] is the sub-list for method output_type
-	37, // [37:47] is the sub-list for method input_type
-	37, // [37:37] is the sub-list for extension type_name
-	37, // [37:37] is the sub-list for extension extendee
-	0,  // [0:37] is the sub-list for field type_name
+	29, // 34: kvorum.v1.BrokerInfo.features:type_name -> kvorum.v1.SupportedFeature
+	31, // 35: kvorum.v1.ListBrokersResponse.header:type_name -> kvorum.v1.ResponseHeader
+	24, // 36: kvorum.v1.ListBrokersResponse.brokers:type_name -> kvorum.v1.BrokerInfo
+	35, // 37: kvorum.v1.ListBrokersResponse.page:type_name -> kvorum.v1.PageResponse
+	0,  // 38: kvorum.v1.BrokerService.RegisterBroker:input_type -> kvorum.v1.RegisterBrokerRequest
+	11, // 39: kvorum.v1.BrokerService.Heartbeat:input_type -> kvorum.v1.HeartbeatRequest
+	13, // 40: kvorum.v1.BrokerService.AcknowledgeMetadata:input_type -> kvorum.v1.AcknowledgeMetadataRequest
+	2,  // 41: kvorum.v1.BrokerService.HoldSession:input_type -> kvorum.v1.HoldSessionRequest
+	8,  // 42: kvorum.v1.BrokerService.ClaimPartitions:input_type -> kvorum.v1.ClaimPartitionsRequest
+	15, // 43: kvorum.v1.BrokerService.UnregisterBroker:input_type -> kvorum.v1.UnregisterBrokerRequest
+	17, // 44: kvorum.v1.BrokerService.DrainBroker:input_type -> kvorum.v1.DrainBrokerRequest
+	19, // 45: kvorum.v1.BrokerService.UndrainBroker:input_type -> kvorum.v1.UndrainBrokerRequest
+	21, // 46: kvorum.v1.BrokerService.GetBroker:input_type -> kvorum.v1.GetBrokerRequest
+	23, // 47: kvorum.v1.BrokerService.ListBrokers:input_type -> kvorum.v1.ListBrokersRequest
+	1,  // 48: kvorum.v1.BrokerService.RegisterBroker:output_type -> kvorum.v1.RegisterBrokerResponse
+	12, // 49: kvorum.v1.BrokerService.Heartbeat:output_type -> kvorum.v1.HeartbeatResponse
+	14, // 50: kvorum.v1.BrokerService.AcknowledgeMetadata:output_type -> kvorum.v1.AcknowledgeMetadataResponse
+	3,  // 51: kvorum.v1.BrokerService.HoldSession:output_type -> kvorum.v1.HoldSessionResponse
+	9,  // 52: kvorum.v1.BrokerService.ClaimPartitions:output_type -> kvorum.v1.ClaimPartitionsResponse
+	16, // 53: kvorum.v1.BrokerService.UnregisterBroker:output_type -> kvorum.v1.UnregisterBrokerResponse
+	18, // 54: kvorum.v1.BrokerService.DrainBroker:output_type -> kvorum.v1.DrainBrokerResponse
+	20, // 55: kvorum.v1.BrokerService.UndrainBroker:output_type -> kvorum.v1.UndrainBrokerResponse
+	22, // 56: kvorum.v1.BrokerService.GetBroker:output_type -> kvorum.v1.GetBrokerResponse
+	25, // 57: kvorum.v1.BrokerService.ListBrokers:output_type -> kvorum.v1.ListBrokersResponse
+	48, // [48:58] is the sub-list for method output_type
+	38, // [38:48] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_broker_proto_init() }

@@ -39,7 +39,7 @@ type BrokerServiceClient interface {
 	RegisterBroker(ctx context.Context, in *RegisterBrokerRequest, opts ...grpc.CallOption) (*RegisterBrokerResponse, error)
 	// Keeps a broker's session alive and reports what it has applied; unfences it when caught up.
 	Heartbeat(ctx context.Context, in *HeartbeatRequest, opts ...grpc.CallOption) (*HeartbeatResponse, error)
-	// Reports a broker's applied offset between heartbeats.
+	// Reports a broker's applied offset between heartbeats. It does not renew the session.
 	AcknowledgeMetadata(ctx context.Context, in *AcknowledgeMetadataRequest, opts ...grpc.CallOption) (*AcknowledgeMetadataResponse, error)
 	// Lets the controller detect at once that a broker process has ended. The broker opens one such
 	// call after registering, and reopens it whenever it ends. If the call ends on the broker's side
@@ -54,9 +54,9 @@ type BrokerServiceClient interface {
 	// Renews the broker's lease and synchronizes its claims on the partitions of exclusive topics. The
 	// request states what the broker holds, so the call is safe to repeat. After OK, the claims that
 	// are not revoked last for at least `lease` from when the request was sent. Call it three times
-	// per lease, and when one of the topics changes. Needs metadata.version 8. For an ephemeral
-	// node, the caller must have registered it, and needs CLUSTER_ACTION on its topics. A call that is
-	// still queued fails with LIMIT_EXCEEDED when the same node's next call takes its place.
+	// per lease, and when one of the topics changes. For an ephemeral node, the caller must have
+	// registered it, and needs CLUSTER_ACTION on its topics. A call that is still queued fails with
+	// LIMIT_EXCEEDED when the same node's next call takes its place.
 	ClaimPartitions(ctx context.Context, in *ClaimPartitionsRequest, opts ...grpc.CallOption) (*ClaimPartitionsResponse, error)
 	UnregisterBroker(ctx context.Context, in *UnregisterBrokerRequest, opts ...grpc.CallOption) (*UnregisterBrokerResponse, error)
 	// Moves leadership away from a broker, and keeps leadership and new replicas off it until
@@ -187,7 +187,7 @@ type BrokerServiceServer interface {
 	RegisterBroker(context.Context, *RegisterBrokerRequest) (*RegisterBrokerResponse, error)
 	// Keeps a broker's session alive and reports what it has applied; unfences it when caught up.
 	Heartbeat(context.Context, *HeartbeatRequest) (*HeartbeatResponse, error)
-	// Reports a broker's applied offset between heartbeats.
+	// Reports a broker's applied offset between heartbeats. It does not renew the session.
 	AcknowledgeMetadata(context.Context, *AcknowledgeMetadataRequest) (*AcknowledgeMetadataResponse, error)
 	// Lets the controller detect at once that a broker process has ended. The broker opens one such
 	// call after registering, and reopens it whenever it ends. If the call ends on the broker's side
@@ -202,9 +202,9 @@ type BrokerServiceServer interface {
 	// Renews the broker's lease and synchronizes its claims on the partitions of exclusive topics. The
 	// request states what the broker holds, so the call is safe to repeat. After OK, the claims that
 	// are not revoked last for at least `lease` from when the request was sent. Call it three times
-	// per lease, and when one of the topics changes. Needs metadata.version 8. For an ephemeral
-	// node, the caller must have registered it, and needs CLUSTER_ACTION on its topics. A call that is
-	// still queued fails with LIMIT_EXCEEDED when the same node's next call takes its place.
+	// per lease, and when one of the topics changes. For an ephemeral node, the caller must have
+	// registered it, and needs CLUSTER_ACTION on its topics. A call that is still queued fails with
+	// LIMIT_EXCEEDED when the same node's next call takes its place.
 	ClaimPartitions(context.Context, *ClaimPartitionsRequest) (*ClaimPartitionsResponse, error)
 	UnregisterBroker(context.Context, *UnregisterBrokerRequest) (*UnregisterBrokerResponse, error)
 	// Moves leadership away from a broker, and keeps leadership and new replicas off it until

@@ -492,7 +492,7 @@ type Origin struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Digest []byte                 `protobuf:"bytes,1,opt,name=digest,proto3" json:"digest,omitempty"` // the SHA-256 digest at the end of the file
 	// If true, brokers can be unfenced as soon as they register. If false, they stay fenced until the
-	// cluster-wide config `broker.unfence.enable` is deleted, which needs metadata.version 2.
+	// cluster-wide config `broker.unfence.enable` is deleted.
 	LetsBrokersServe bool `protobuf:"varint,2,opt,name=lets_brokers_serve,json=letsBrokersServe,proto3" json:"lets_brokers_serve,omitempty"`
 	// If set, the cluster takes over running Kafka brokers: no broker is fenced and no leader changes.
 	// It must equal `kraft_source` in the head of the backup.

@@ -129,6 +129,67 @@ func (Consistency) EnumDescriptor() ([]byte, []int) {
 	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{1}
 }
 
+type WriteStep_Kind int32
+
+const (
+	WriteStep_KIND_UNSPECIFIED WriteStep_Kind = 0
+	WriteStep_KIND_RECEIVED    WriteStep_Kind = 1 // by the leader, before any queue
+	WriteStep_KIND_APPENDED    WriteStep_Kind = 2 // to the leader's log, where the followers can fetch it
+	WriteStep_KIND_SYNCED      WriteStep_Kind = 3 // a voter has it on disk; a follower reports that with its next Fetch
+	WriteStep_KIND_COMMITTED   WriteStep_Kind = 4 // a majority has it on disk, and it goes to the streams
+	WriteStep_KIND_CONFIRMED   WriteStep_Kind = 5 // a broker has applied it; listed only if the write waits for brokers
+	WriteStep_KIND_ANSWERED    WriteStep_Kind = 6
+)
+
+// Enum value maps for WriteStep_Kind.
+var (
+	WriteStep_Kind_name = map[int32]string{
+		0: "KIND_UNSPECIFIED",
+		1: "KIND_RECEIVED",
+		2: "KIND_APPENDED",
+		3: "KIND_SYNCED",
+		4: "KIND_COMMITTED",
+		5: "KIND_CONFIRMED",
+		6: "KIND_ANSWERED",
+	}
+	WriteStep_Kind_value = map[string]int32{
+		"KIND_UNSPECIFIED": 0,
+		"KIND_RECEIVED":    1,
+		"KIND_APPENDED":    2,
+		"KIND_SYNCED":      3,
+		"KIND_COMMITTED":   4,
+		"KIND_CONFIRMED":   5,
+		"KIND_ANSWERED":    6,
+	}
+)
+
+func (x WriteStep_Kind) Enum() *WriteStep_Kind {
+	p := new(WriteStep_Kind)
+	*p = x
+	return p
+}
+
+func (x WriteStep_Kind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (WriteStep_Kind) Descriptor() protoreflect.EnumDescriptor {
+	return file_kvorum_v1_common_proto_enumTypes[2].Descriptor()
+}
+
+func (WriteStep_Kind) Type() protoreflect.EnumType {
+	return &file_kvorum_v1_common_proto_enumTypes[2]
+}
+
+func (x WriteStep_Kind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use WriteStep_Kind.Descriptor instead.
+func (WriteStep_Kind) EnumDescriptor() ([]byte, []int) {
+	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{3, 0}
+}
+
 type Propagation_Outcome int32
 
 const (
@@ -168,11 +229,11 @@ func (x Propagation_Outcome) String() string {
 }
 
 func (Propagation_Outcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_kvorum_v1_common_proto_enumTypes[2].Descriptor()
+	return file_kvorum_v1_common_proto_enumTypes[3].Descriptor()
 }
 
 func (Propagation_Outcome) Type() protoreflect.EnumType {
-	return &file_kvorum_v1_common_proto_enumTypes[2]
+	return &file_kvorum_v1_common_proto_enumTypes[3]
 }
 
 func (x Propagation_Outcome) Number() protoreflect.EnumNumber {
@@ -181,7 +242,7 @@ func (x Propagation_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Propagation_Outcome.Descriptor instead.
 func (Propagation_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{3, 0}
+	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{4, 0}
 }
 
 type Propagation_BrokerStatus_State int32
@@ -223,11 +284,11 @@ func (x Propagation_BrokerStatus_State) String() string {
 }
 
 func (Propagation_BrokerStatus_State) Descriptor() protoreflect.EnumDescriptor {
-	return file_kvorum_v1_common_proto_enumTypes[3].Descriptor()
+	return file_kvorum_v1_common_proto_enumTypes[4].Descriptor()
 }
 
 func (Propagation_BrokerStatus_State) Type() protoreflect.EnumType {
-	return &file_kvorum_v1_common_proto_enumTypes[3]
+	return &file_kvorum_v1_common_proto_enumTypes[4]
 }
 
 func (x Propagation_BrokerStatus_State) Number() protoreflect.EnumNumber {
@@ -236,7 +297,7 @@ func (x Propagation_BrokerStatus_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Propagation_BrokerStatus_State.Descriptor instead.
 func (Propagation_BrokerStatus_State) EnumDescriptor() ([]byte, []int) {
-	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{3, 0, 0}
+	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{4, 0, 0}
 }
 
 type PartitionOwner_State int32
@@ -293,11 +354,11 @@ func (x PartitionOwner_State) String() string {
 }
 
 func (PartitionOwner_State) Descriptor() protoreflect.EnumDescriptor {
-	return file_kvorum_v1_common_proto_enumTypes[4].Descriptor()
+	return file_kvorum_v1_common_proto_enumTypes[5].Descriptor()
 }
 
 func (PartitionOwner_State) Type() protoreflect.EnumType {
-	return &file_kvorum_v1_common_proto_enumTypes[4]
+	return &file_kvorum_v1_common_proto_enumTypes[5]
 }
 
 func (x PartitionOwner_State) Number() protoreflect.EnumNumber {
@@ -306,7 +367,7 @@ func (x PartitionOwner_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use PartitionOwner_State.Descriptor instead.
 func (PartitionOwner_State) EnumDescriptor() ([]byte, []int) {
-	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{12, 0}
+	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{13, 0}
 }
 
 // A position in the committed log.
@@ -454,9 +515,10 @@ type ResponseHeader struct {
 	LeaderEpoch int32                  `protobuf:"varint,4,opt,name=leader_epoch,json=leaderEpoch,proto3" json:"leader_epoch,omitempty"`
 	Committed   *Position              `protobuf:"bytes,5,opt,name=committed,proto3" json:"committed,omitempty"` // the committed end known to the answering node
 	// The state that the response reflects. For a write, that is the end of its own commit, so a
-	// stream from here has every later change. Controllers of 0.5 and earlier give a later position.
+	// stream from here has every later change.
 	Applied       *Position    `protobuf:"bytes,6,opt,name=applied,proto3" json:"applied,omitempty"`
 	Propagation   *Propagation `protobuf:"bytes,7,opt,name=propagation,proto3" json:"propagation,omitempty"` // set when the request waited for brokers
+	Timeline      []*WriteStep `protobuf:"bytes,8,rep,name=timeline,proto3" json:"timeline,omitempty"`       // in the order of time, if WriteOptions.return_timeline is set
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -540,6 +602,75 @@ func (x *ResponseHeader) GetPropagation() *Propagation {
 	return nil
 }
 
+func (x *ResponseHeader) GetTimeline() []*WriteStep {
+	if x != nil {
+		return x.Timeline
+	}
+	return nil
+}
+
+// One step of a write, as the leader saw it. Steps that follow the response are not listed, such as
+// the sync of a voter that was not needed for the majority.
+type WriteStep struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          WriteStep_Kind         `protobuf:"varint,1,opt,name=kind,proto3,enum=kvorum.v1.WriteStep_Kind" json:"kind,omitempty"`
+	NodeId        int32                  `protobuf:"varint,2,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`          // the voter of SYNCED, or the broker of CONFIRMED
+	ElapsedUs     int64                  `protobuf:"varint,3,opt,name=elapsed_us,json=elapsedUs,proto3" json:"elapsed_us,omitempty"` // since RECEIVED, by the leader's clock
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WriteStep) Reset() {
+	*x = WriteStep{}
+	mi := &file_kvorum_v1_common_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WriteStep) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WriteStep) ProtoMessage() {}
+
+func (x *WriteStep) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_common_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WriteStep.ProtoReflect.Descriptor instead.
+func (*WriteStep) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *WriteStep) GetKind() WriteStep_Kind {
+	if x != nil {
+		return x.Kind
+	}
+	return WriteStep_KIND_UNSPECIFIED
+}
+
+func (x *WriteStep) GetNodeId() int32 {
+	if x != nil {
+		return x.NodeId
+	}
+	return 0
+}
+
+func (x *WriteStep) GetElapsedUs() int64 {
+	if x != nil {
+		return x.ElapsedUs
+	}
+	return 0
+}
+
 // The progress of a committed write among the brokers.
 type Propagation struct {
 	state         protoimpl.MessageState      `protogen:"open.v1"`
@@ -552,7 +683,7 @@ type Propagation struct {
 
 func (x *Propagation) Reset() {
 	*x = Propagation{}
-	mi := &file_kvorum_v1_common_proto_msgTypes[3]
+	mi := &file_kvorum_v1_common_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -564,7 +695,7 @@ func (x *Propagation) String() string {
 func (*Propagation) ProtoMessage() {}
 
 func (x *Propagation) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_common_proto_msgTypes[3]
+	mi := &file_kvorum_v1_common_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -577,7 +708,7 @@ func (x *Propagation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Propagation.ProtoReflect.Descriptor instead.
 func (*Propagation) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{3}
+	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Propagation) GetPosition() *Position {
@@ -606,8 +737,8 @@ type WriteOptions struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A UUID that the client generates for one mutation and reuses for its retries. The mutation is
 	// applied once, and a retry gets the first response. The id is kept for request-id-retention-ms,
-	// unless it is evicted from a full table. From metadata.version 6 it belongs to the caller's
-	// principal. Reusing it with another body gives REQUEST_ID_REUSED. Ignored with validate_only.
+	// unless it is evicted from a full table. It belongs to the caller's principal. Reusing it with
+	// another body gives REQUEST_ID_REUSED. Ignored with validate_only.
 	RequestId string `protobuf:"bytes,1,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	Wait      Wait   `protobuf:"varint,2,opt,name=wait,proto3,enum=kvorum.v1.Wait" json:"wait,omitempty"`
 	// How long to wait for brokers after the commit: 0 s (report without waiting) to 5 min, or 10 s
@@ -624,7 +755,7 @@ type WriteOptions struct {
 	// the log.
 	IfUnchangedSince *Position `protobuf:"bytes,5,opt,name=if_unchanged_since,json=ifUnchangedSince,proto3,oneof" json:"if_unchanged_since,omitempty"`
 	// An audit note that is stored with the records, if there are any. At most 1,024 bytes of UTF-8
-	// without control characters. Needs metadata.version 3, else UNSUPPORTED_VERSION.
+	// without control characters.
 	Reason        string  `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
 	WaitCount     int32   `protobuf:"varint,7,opt,name=wait_count,json=waitCount,proto3" json:"wait_count,omitempty"`                      // 1 to 10,000; with WAIT_APPLIED_BY_COUNT only
 	WaitBrokerIds []int32 `protobuf:"varint,8,rep,packed,name=wait_broker_ids,json=waitBrokerIds,proto3" json:"wait_broker_ids,omitempty"` // 1 to 1,000; with WAIT_APPLIED_BY only
@@ -635,13 +766,15 @@ type WriteOptions struct {
 	// A controller that predates this field treats it as part of the body, so resend the retry without
 	// it after REQUEST_ID_REUSED.
 	FirstAttemptAgeMs *int64 `protobuf:"varint,9,opt,name=first_attempt_age_ms,json=firstAttemptAgeMs,proto3,oneof" json:"first_attempt_age_ms,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// Asks for ResponseHeader.timeline. A write that appends nothing has only its first and last step.
+	ReturnTimeline bool `protobuf:"varint,10,opt,name=return_timeline,json=returnTimeline,proto3" json:"return_timeline,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *WriteOptions) Reset() {
 	*x = WriteOptions{}
-	mi := &file_kvorum_v1_common_proto_msgTypes[4]
+	mi := &file_kvorum_v1_common_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -653,7 +786,7 @@ func (x *WriteOptions) String() string {
 func (*WriteOptions) ProtoMessage() {}
 
 func (x *WriteOptions) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_common_proto_msgTypes[4]
+	mi := &file_kvorum_v1_common_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -666,7 +799,7 @@ func (x *WriteOptions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteOptions.ProtoReflect.Descriptor instead.
 func (*WriteOptions) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{4}
+	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *WriteOptions) GetRequestId() string {
@@ -732,6 +865,13 @@ func (x *WriteOptions) GetFirstAttemptAgeMs() int64 {
 	return 0
 }
 
+func (x *WriteOptions) GetReturnTimeline() bool {
+	if x != nil {
+		return x.ReturnTimeline
+	}
+	return false
+}
+
 type ReadOptions struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Consistency Consistency            `protobuf:"varint,1,opt,name=consistency,proto3,enum=kvorum.v1.Consistency" json:"consistency,omitempty"`
@@ -744,7 +884,7 @@ type ReadOptions struct {
 
 func (x *ReadOptions) Reset() {
 	*x = ReadOptions{}
-	mi := &file_kvorum_v1_common_proto_msgTypes[5]
+	mi := &file_kvorum_v1_common_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -756,7 +896,7 @@ func (x *ReadOptions) String() string {
 func (*ReadOptions) ProtoMessage() {}
 
 func (x *ReadOptions) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_common_proto_msgTypes[5]
+	mi := &file_kvorum_v1_common_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -769,7 +909,7 @@ func (x *ReadOptions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadOptions.ProtoReflect.Descriptor instead.
 func (*ReadOptions) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{5}
+	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ReadOptions) GetConsistency() Consistency {
@@ -800,7 +940,7 @@ type PageRequest struct {
 
 func (x *PageRequest) Reset() {
 	*x = PageRequest{}
-	mi := &file_kvorum_v1_common_proto_msgTypes[6]
+	mi := &file_kvorum_v1_common_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -812,7 +952,7 @@ func (x *PageRequest) String() string {
 func (*PageRequest) ProtoMessage() {}
 
 func (x *PageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_common_proto_msgTypes[6]
+	mi := &file_kvorum_v1_common_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -825,7 +965,7 @@ func (x *PageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PageRequest.ProtoReflect.Descriptor instead.
 func (*PageRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{6}
+	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *PageRequest) GetPageSize() int32 {
@@ -851,7 +991,7 @@ type PageResponse struct {
 
 func (x *PageResponse) Reset() {
 	*x = PageResponse{}
-	mi := &file_kvorum_v1_common_proto_msgTypes[7]
+	mi := &file_kvorum_v1_common_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -863,7 +1003,7 @@ func (x *PageResponse) String() string {
 func (*PageResponse) ProtoMessage() {}
 
 func (x *PageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_common_proto_msgTypes[7]
+	mi := &file_kvorum_v1_common_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -876,7 +1016,7 @@ func (x *PageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PageResponse.ProtoReflect.Descriptor instead.
 func (*PageResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{7}
+	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *PageResponse) GetNextPageToken() string {
@@ -898,7 +1038,7 @@ type ItemStatus struct {
 
 func (x *ItemStatus) Reset() {
 	*x = ItemStatus{}
-	mi := &file_kvorum_v1_common_proto_msgTypes[8]
+	mi := &file_kvorum_v1_common_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -910,7 +1050,7 @@ func (x *ItemStatus) String() string {
 func (*ItemStatus) ProtoMessage() {}
 
 func (x *ItemStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_common_proto_msgTypes[8]
+	mi := &file_kvorum_v1_common_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -923,7 +1063,7 @@ func (x *ItemStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemStatus.ProtoReflect.Descriptor instead.
 func (*ItemStatus) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{8}
+	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ItemStatus) GetCode() int32 {
@@ -959,7 +1099,7 @@ type SupportedFeature struct {
 
 func (x *SupportedFeature) Reset() {
 	*x = SupportedFeature{}
-	mi := &file_kvorum_v1_common_proto_msgTypes[9]
+	mi := &file_kvorum_v1_common_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -971,7 +1111,7 @@ func (x *SupportedFeature) String() string {
 func (*SupportedFeature) ProtoMessage() {}
 
 func (x *SupportedFeature) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_common_proto_msgTypes[9]
+	mi := &file_kvorum_v1_common_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -984,7 +1124,7 @@ func (x *SupportedFeature) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SupportedFeature.ProtoReflect.Descriptor instead.
 func (*SupportedFeature) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{9}
+	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *SupportedFeature) GetName() string {
@@ -1019,7 +1159,7 @@ type EntryOwner struct {
 
 func (x *EntryOwner) Reset() {
 	*x = EntryOwner{}
-	mi := &file_kvorum_v1_common_proto_msgTypes[10]
+	mi := &file_kvorum_v1_common_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1031,7 +1171,7 @@ func (x *EntryOwner) String() string {
 func (*EntryOwner) ProtoMessage() {}
 
 func (x *EntryOwner) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_common_proto_msgTypes[10]
+	mi := &file_kvorum_v1_common_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1044,7 +1184,7 @@ func (x *EntryOwner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntryOwner.ProtoReflect.Descriptor instead.
 func (*EntryOwner) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{10}
+	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *EntryOwner) GetBrokerId() int32 {
@@ -1073,7 +1213,7 @@ type EpochSpan struct {
 
 func (x *EpochSpan) Reset() {
 	*x = EpochSpan{}
-	mi := &file_kvorum_v1_common_proto_msgTypes[11]
+	mi := &file_kvorum_v1_common_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1085,7 +1225,7 @@ func (x *EpochSpan) String() string {
 func (*EpochSpan) ProtoMessage() {}
 
 func (x *EpochSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_common_proto_msgTypes[11]
+	mi := &file_kvorum_v1_common_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1098,7 +1238,7 @@ func (x *EpochSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EpochSpan.ProtoReflect.Descriptor instead.
 func (*EpochSpan) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{11}
+	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *EpochSpan) GetEpoch() int32 {
@@ -1143,7 +1283,7 @@ type PartitionOwner struct {
 
 func (x *PartitionOwner) Reset() {
 	*x = PartitionOwner{}
-	mi := &file_kvorum_v1_common_proto_msgTypes[12]
+	mi := &file_kvorum_v1_common_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1155,7 +1295,7 @@ func (x *PartitionOwner) String() string {
 func (*PartitionOwner) ProtoMessage() {}
 
 func (x *PartitionOwner) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_common_proto_msgTypes[12]
+	mi := &file_kvorum_v1_common_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1168,7 +1308,7 @@ func (x *PartitionOwner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartitionOwner.ProtoReflect.Descriptor instead.
 func (*PartitionOwner) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{12}
+	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *PartitionOwner) GetState() PartitionOwner_State {
@@ -1246,7 +1386,7 @@ type Propagation_BrokerStatus struct {
 
 func (x *Propagation_BrokerStatus) Reset() {
 	*x = Propagation_BrokerStatus{}
-	mi := &file_kvorum_v1_common_proto_msgTypes[13]
+	mi := &file_kvorum_v1_common_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1258,7 +1398,7 @@ func (x *Propagation_BrokerStatus) String() string {
 func (*Propagation_BrokerStatus) ProtoMessage() {}
 
 func (x *Propagation_BrokerStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_common_proto_msgTypes[13]
+	mi := &file_kvorum_v1_common_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1271,7 +1411,7 @@ func (x *Propagation_BrokerStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Propagation_BrokerStatus.ProtoReflect.Descriptor instead.
 func (*Propagation_BrokerStatus) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{3, 0}
+	return file_kvorum_v1_common_proto_rawDescGZIP(), []int{4, 0}
 }
 
 func (x *Propagation_BrokerStatus) GetBrokerId() int32 {
@@ -1318,7 +1458,7 @@ const file_kvorum_v1_common_proto_rawDesc = "" +
 	"\x04host\x18\x02 \x01(\tR\x04host\x12\x12\n" +
 	"\x04port\x18\x03 \x01(\rR\x04port\x120\n" +
 	"\x11security_protocol\x18\x04 \x01(\x05H\x00R\x10securityProtocol\x88\x01\x01B\x14\n" +
-	"\x12_security_protocol\"\xa4\x02\n" +
+	"\x12_security_protocol\"\xd6\x02\n" +
 	"\x0eResponseHeader\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -1327,7 +1467,21 @@ const file_kvorum_v1_common_proto_rawDesc = "" +
 	"\fleader_epoch\x18\x04 \x01(\x05R\vleaderEpoch\x121\n" +
 	"\tcommitted\x18\x05 \x01(\v2\x13.kvorum.v1.PositionR\tcommitted\x12-\n" +
 	"\aapplied\x18\x06 \x01(\v2\x13.kvorum.v1.PositionR\aapplied\x128\n" +
-	"\vpropagation\x18\a \x01(\v2\x16.kvorum.v1.PropagationR\vpropagation\"\xe5\x04\n" +
+	"\vpropagation\x18\a \x01(\v2\x16.kvorum.v1.PropagationR\vpropagation\x120\n" +
+	"\btimeline\x18\b \x03(\v2\x14.kvorum.v1.WriteStepR\btimeline\"\x83\x02\n" +
+	"\tWriteStep\x12-\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x19.kvorum.v1.WriteStep.KindR\x04kind\x12\x17\n" +
+	"\anode_id\x18\x02 \x01(\x05R\x06nodeId\x12\x1d\n" +
+	"\n" +
+	"elapsed_us\x18\x03 \x01(\x03R\telapsedUs\"\x8e\x01\n" +
+	"\x04Kind\x12\x14\n" +
+	"\x10KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
+	"\rKIND_RECEIVED\x10\x01\x12\x11\n" +
+	"\rKIND_APPENDED\x10\x02\x12\x0f\n" +
+	"\vKIND_SYNCED\x10\x03\x12\x12\n" +
+	"\x0eKIND_COMMITTED\x10\x04\x12\x12\n" +
+	"\x0eKIND_CONFIRMED\x10\x05\x12\x11\n" +
+	"\rKIND_ANSWERED\x10\x06\"\xe5\x04\n" +
 	"\vPropagation\x12/\n" +
 	"\bposition\x18\x01 \x01(\v2\x13.kvorum.v1.PositionR\bposition\x128\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x1e.kvorum.v1.Propagation.OutcomeR\aoutcome\x12=\n" +
@@ -1348,7 +1502,7 @@ const file_kvorum_v1_common_proto_rawDesc = "" +
 	"\x0fOUTCOME_APPLIED\x10\x01\x12\x15\n" +
 	"\x11OUTCOME_TIMED_OUT\x10\x02\x12\x19\n" +
 	"\x15OUTCOME_NOT_REACHABLE\x10\x03\x12\x1a\n" +
-	"\x16OUTCOME_LEADER_CHANGED\x10\x04\"\xc2\x03\n" +
+	"\x16OUTCOME_LEADER_CHANGED\x10\x04\"\xeb\x03\n" +
 	"\fWriteOptions\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12#\n" +
@@ -1360,7 +1514,9 @@ const file_kvorum_v1_common_proto_rawDesc = "" +
 	"\n" +
 	"wait_count\x18\a \x01(\x05R\twaitCount\x12&\n" +
 	"\x0fwait_broker_ids\x18\b \x03(\x05R\rwaitBrokerIds\x124\n" +
-	"\x14first_attempt_age_ms\x18\t \x01(\x03H\x01R\x11firstAttemptAgeMs\x88\x01\x01B\x15\n" +
+	"\x14first_attempt_age_ms\x18\t \x01(\x03H\x01R\x11firstAttemptAgeMs\x88\x01\x01\x12'\n" +
+	"\x0freturn_timeline\x18\n" +
+	" \x01(\bR\x0ereturnTimelineB\x15\n" +
 	"\x13_if_unchanged_sinceB\x17\n" +
 	"\x15_first_attempt_age_ms\"\x95\x01\n" +
 	"\vReadOptions\x128\n" +
@@ -1439,49 +1595,53 @@ func file_kvorum_v1_common_proto_rawDescGZIP() []byte {
 	return file_kvorum_v1_common_proto_rawDescData
 }
 
-var file_kvorum_v1_common_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_kvorum_v1_common_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_kvorum_v1_common_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
+var file_kvorum_v1_common_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_kvorum_v1_common_proto_goTypes = []any{
 	(Wait)(0),                           // 0: kvorum.v1.Wait
 	(Consistency)(0),                    // 1: kvorum.v1.Consistency
-	(Propagation_Outcome)(0),            // 2: kvorum.v1.Propagation.Outcome
-	(Propagation_BrokerStatus_State)(0), // 3: kvorum.v1.Propagation.BrokerStatus.State
-	(PartitionOwner_State)(0),           // 4: kvorum.v1.PartitionOwner.State
-	(*Position)(nil),                    // 5: kvorum.v1.Position
-	(*Endpoint)(nil),                    // 6: kvorum.v1.Endpoint
-	(*ResponseHeader)(nil),              // 7: kvorum.v1.ResponseHeader
-	(*Propagation)(nil),                 // 8: kvorum.v1.Propagation
-	(*WriteOptions)(nil),                // 9: kvorum.v1.WriteOptions
-	(*ReadOptions)(nil),                 // 10: kvorum.v1.ReadOptions
-	(*PageRequest)(nil),                 // 11: kvorum.v1.PageRequest
-	(*PageResponse)(nil),                // 12: kvorum.v1.PageResponse
-	(*ItemStatus)(nil),                  // 13: kvorum.v1.ItemStatus
-	(*SupportedFeature)(nil),            // 14: kvorum.v1.SupportedFeature
-	(*EntryOwner)(nil),                  // 15: kvorum.v1.EntryOwner
-	(*EpochSpan)(nil),                   // 16: kvorum.v1.EpochSpan
-	(*PartitionOwner)(nil),              // 17: kvorum.v1.PartitionOwner
-	(*Propagation_BrokerStatus)(nil),    // 18: kvorum.v1.Propagation.BrokerStatus
-	(*durationpb.Duration)(nil),         // 19: google.protobuf.Duration
+	(WriteStep_Kind)(0),                 // 2: kvorum.v1.WriteStep.Kind
+	(Propagation_Outcome)(0),            // 3: kvorum.v1.Propagation.Outcome
+	(Propagation_BrokerStatus_State)(0), // 4: kvorum.v1.Propagation.BrokerStatus.State
+	(PartitionOwner_State)(0),           // 5: kvorum.v1.PartitionOwner.State
+	(*Position)(nil),                    // 6: kvorum.v1.Position
+	(*Endpoint)(nil),                    // 7: kvorum.v1.Endpoint
+	(*ResponseHeader)(nil),              // 8: kvorum.v1.ResponseHeader
+	(*WriteStep)(nil),                   // 9: kvorum.v1.WriteStep
+	(*Propagation)(nil),                 // 10: kvorum.v1.Propagation
+	(*WriteOptions)(nil),                // 11: kvorum.v1.WriteOptions
+	(*ReadOptions)(nil),                 // 12: kvorum.v1.ReadOptions
+	(*PageRequest)(nil),                 // 13: kvorum.v1.PageRequest
+	(*PageResponse)(nil),                // 14: kvorum.v1.PageResponse
+	(*ItemStatus)(nil),                  // 15: kvorum.v1.ItemStatus
+	(*SupportedFeature)(nil),            // 16: kvorum.v1.SupportedFeature
+	(*EntryOwner)(nil),                  // 17: kvorum.v1.EntryOwner
+	(*EpochSpan)(nil),                   // 18: kvorum.v1.EpochSpan
+	(*PartitionOwner)(nil),              // 19: kvorum.v1.PartitionOwner
+	(*Propagation_BrokerStatus)(nil),    // 20: kvorum.v1.Propagation.BrokerStatus
+	(*durationpb.Duration)(nil),         // 21: google.protobuf.Duration
 }
 var file_kvorum_v1_common_proto_depIdxs = []int32{
-	5,  // 0: kvorum.v1.ResponseHeader.committed:type_name -> kvorum.v1.Position
-	5,  // 1: kvorum.v1.ResponseHeader.applied:type_name -> kvorum.v1.Position
-	8,  // 2: kvorum.v1.ResponseHeader.propagation:type_name -> kvorum.v1.Propagation
-	5,  // 3: kvorum.v1.Propagation.position:type_name -> kvorum.v1.Position
-	2,  // 4: kvorum.v1.Propagation.outcome:type_name -> kvorum.v1.Propagation.Outcome
-	18, // 5: kvorum.v1.Propagation.brokers:type_name -> kvorum.v1.Propagation.BrokerStatus
-	0,  // 6: kvorum.v1.WriteOptions.wait:type_name -> kvorum.v1.Wait
-	19, // 7: kvorum.v1.WriteOptions.wait_timeout:type_name -> google.protobuf.Duration
-	5,  // 8: kvorum.v1.WriteOptions.if_unchanged_since:type_name -> kvorum.v1.Position
-	1,  // 9: kvorum.v1.ReadOptions.consistency:type_name -> kvorum.v1.Consistency
-	5,  // 10: kvorum.v1.ReadOptions.min_position:type_name -> kvorum.v1.Position
-	4,  // 11: kvorum.v1.PartitionOwner.state:type_name -> kvorum.v1.PartitionOwner.State
-	3,  // 12: kvorum.v1.Propagation.BrokerStatus.state:type_name -> kvorum.v1.Propagation.BrokerStatus.State
-	13, // [13:13] is the sub-list for method output_type
-	13, // [13:13] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	6,  // 0: kvorum.v1.ResponseHeader.committed:type_name -> kvorum.v1.Position
+	6,  // 1: kvorum.v1.ResponseHeader.applied:type_name -> kvorum.v1.Position
+	10, // 2: kvorum.v1.ResponseHeader.propagation:type_name -> kvorum.v1.Propagation
+	9,  // 3: kvorum.v1.ResponseHeader.timeline:type_name -> kvorum.v1.WriteStep
+	2,  // 4: kvorum.v1.WriteStep.kind:type_name -> kvorum.v1.WriteStep.Kind
+	6,  // 5: kvorum.v1.Propagation.position:type_name -> kvorum.v1.Position
+	3,  // 6: kvorum.v1.Propagation.outcome:type_name -> kvorum.v1.Propagation.Outcome
+	20, // 7: kvorum.v1.Propagation.brokers:type_name -> kvorum.v1.Propagation.BrokerStatus
+	0,  // 8: kvorum.v1.WriteOptions.wait:type_name -> kvorum.v1.Wait
+	21, // 9: kvorum.v1.WriteOptions.wait_timeout:type_name -> google.protobuf.Duration
+	6,  // 10: kvorum.v1.WriteOptions.if_unchanged_since:type_name -> kvorum.v1.Position
+	1,  // 11: kvorum.v1.ReadOptions.consistency:type_name -> kvorum.v1.Consistency
+	6,  // 12: kvorum.v1.ReadOptions.min_position:type_name -> kvorum.v1.Position
+	5,  // 13: kvorum.v1.PartitionOwner.state:type_name -> kvorum.v1.PartitionOwner.State
+	4,  // 14: kvorum.v1.Propagation.BrokerStatus.state:type_name -> kvorum.v1.Propagation.BrokerStatus.State
+	15, // [15:15] is the sub-list for method output_type
+	15, // [15:15] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_common_proto_init() }
@@ -1490,16 +1650,16 @@ func file_kvorum_v1_common_proto_init() {
 		return
 	}
 	file_kvorum_v1_common_proto_msgTypes[1].OneofWrappers = []any{}
-	file_kvorum_v1_common_proto_msgTypes[4].OneofWrappers = []any{}
 	file_kvorum_v1_common_proto_msgTypes[5].OneofWrappers = []any{}
-	file_kvorum_v1_common_proto_msgTypes[12].OneofWrappers = []any{}
+	file_kvorum_v1_common_proto_msgTypes[6].OneofWrappers = []any{}
+	file_kvorum_v1_common_proto_msgTypes[13].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_common_proto_rawDesc), len(file_kvorum_v1_common_proto_rawDesc)),
-			NumEnums:      5,
-			NumMessages:   14,
+			NumEnums:      6,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

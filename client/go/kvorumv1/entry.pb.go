@@ -21,8 +21,8 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// The history of a key since it was last created. An entry that was last written below
-// metadata.version 10 counts as created by that write, and its times are 0.
+// The history of a key since it was last created. An entry that was last written before
+// release 0.5 counts as created by that write, and its times are 0.
 type EntryStats struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	CreatedVersion int64                  `protobuf:"varint,1,opt,name=created_version,json=createdVersion,proto3" json:"created_version,omitempty"` // the version of the first write
@@ -226,7 +226,7 @@ func (x *RangeState) GetCount() int64 {
 type Entry struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Key        string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`                                  // 1 to 512 bytes of UTF-8 without control characters
-	Value      []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`                              // at most 1,000,000 bytes; 64 KiB for a lock or below metadata.version 10
+	Value      []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`                              // at most 1,000,000 bytes; 64 KiB for a lock
 	Version    int64                  `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`                         // offset of the record that wrote it; grows with every write
 	Namespace  string                 `protobuf:"bytes,4,opt,name=namespace,proto3" json:"namespace,omitempty"`                      // empty: the default one
 	Owner      *EntryOwner            `protobuf:"bytes,5,opt,name=owner,proto3" json:"owner,omitempty"`                              // absent: not owned by a broker
@@ -447,7 +447,7 @@ type PutEntryResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Header  *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
 	Version int64                  `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
-	Stats   *EntryStats            `protobuf:"bytes,3,opt,name=stats,proto3" json:"stats,omitempty"` // absent below metadata.version 10
+	Stats   *EntryStats            `protobuf:"bytes,3,opt,name=stats,proto3" json:"stats,omitempty"`
 	// The entry had an owner or a time to live, and has neither now. Update can keep them.
 	MadePermanent bool `protobuf:"varint,4,opt,name=made_permanent,json=madePermanent,proto3" json:"made_permanent,omitempty"`
 	unknownFields protoimpl.UnknownFields

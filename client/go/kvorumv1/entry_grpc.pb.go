@@ -45,7 +45,7 @@ type EntryServiceClient interface {
 	// Reads up to 1,000 keys at one position. Each key is authorized and answered separately.
 	GetMany(ctx context.Context, in *GetEntriesRequest, opts ...grpc.CallOption) (*GetEntriesResponse, error)
 	// Writes an entry that is deleted after a time to live. A later Put makes it permanent. It also
-	// needs DELETE if the key holds an entry without a time to live. Needs metadata.version 10.
+	// needs DELETE if the key holds an entry without a time to live.
 	PutExpiring(ctx context.Context, in *PutExpiringEntryRequest, opts ...grpc.CallOption) (*PutExpiringEntryResponse, error)
 	// Like PutExpiring or Put, but for an existing entry whose owner or value can be kept. It fails
 	// with UNKNOWN_KEY if there is none, and with ENTRY_LOCKED for a lock.
@@ -54,7 +54,7 @@ type EntryServiceClient interface {
 	// POLICY_VIOLATION, and nothing is deleted.
 	DeleteMany(ctx context.Context, in *DeleteEntriesRequest, opts ...grpc.CallOption) (*DeleteEntriesResponse, error)
 	// Changes a limit of the store or of namespaces. A limit below the current use refuses only
-	// growth. Needs metadata.version 10.
+	// growth.
 	AlterLimits(ctx context.Context, in *AlterEntryLimitsRequest, opts ...grpc.CallOption) (*AlterEntryLimitsResponse, error)
 }
 
@@ -181,7 +181,7 @@ type EntryServiceServer interface {
 	// Reads up to 1,000 keys at one position. Each key is authorized and answered separately.
 	GetMany(context.Context, *GetEntriesRequest) (*GetEntriesResponse, error)
 	// Writes an entry that is deleted after a time to live. A later Put makes it permanent. It also
-	// needs DELETE if the key holds an entry without a time to live. Needs metadata.version 10.
+	// needs DELETE if the key holds an entry without a time to live.
 	PutExpiring(context.Context, *PutExpiringEntryRequest) (*PutExpiringEntryResponse, error)
 	// Like PutExpiring or Put, but for an existing entry whose owner or value can be kept. It fails
 	// with UNKNOWN_KEY if there is none, and with ENTRY_LOCKED for a lock.
@@ -190,7 +190,7 @@ type EntryServiceServer interface {
 	// POLICY_VIOLATION, and nothing is deleted.
 	DeleteMany(context.Context, *DeleteEntriesRequest) (*DeleteEntriesResponse, error)
 	// Changes a limit of the store or of namespaces. A limit below the current use refuses only
-	// growth. Needs metadata.version 10.
+	// growth.
 	AlterLimits(context.Context, *AlterEntryLimitsRequest) (*AlterEntryLimitsResponse, error)
 	mustEmbedUnimplementedEntryServiceServer()
 }

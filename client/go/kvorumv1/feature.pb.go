@@ -74,13 +74,11 @@ func (FeatureUpgradeType) EnumDescriptor() ([]byte, []int) {
 }
 
 type UpdateFeaturesRequest struct {
-	state     protoimpl.MessageState        `protogen:"open.v1"`
-	ClusterId string                        `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	Updates   []*UpdateFeaturesRequest_Item `protobuf:"bytes,2,rep,name=updates,proto3" json:"updates,omitempty"` // 1 to 100, each name once
-	Options   *WriteOptions                 `protobuf:"bytes,3,opt,name=options,proto3" json:"options,omitempty"`
-	// Allows raising metadata.version to 6 although stored ACLs have a CIDR range as their host. Such
-	// ACLs match no client below level 6, and take effect with the upgrade.
-	AcceptAclRanges bool `protobuf:"varint,4,opt,name=accept_acl_ranges,json=acceptAclRanges,proto3" json:"accept_acl_ranges,omitempty"`
+	state           protoimpl.MessageState        `protogen:"open.v1"`
+	ClusterId       string                        `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	Updates         []*UpdateFeaturesRequest_Item `protobuf:"bytes,2,rep,name=updates,proto3" json:"updates,omitempty"` // 1 to 100, each name once
+	Options         *WriteOptions                 `protobuf:"bytes,3,opt,name=options,proto3" json:"options,omitempty"`
+	AcceptAclRanges bool                          `protobuf:"varint,4,opt,name=accept_acl_ranges,json=acceptAclRanges,proto3" json:"accept_acl_ranges,omitempty"` // ignored
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }

@@ -32,9 +32,9 @@ const (
 // Prepares a cluster for unmodified Apache Kafka brokers, which connect to the controllers' Kafka
 // listeners.
 type KafkaServiceClient interface {
-	// Finalizes the features of a Kafka release in one commit. It needs metadata.version 6 and cannot
-	// be undone. Repeating it with the same arguments changes nothing. It fails with INVALID_REQUEST
-	// if a voter has no Kafka listener, or if Kafka brokers could not work with the stored metadata.
+	// Finalizes the features of a Kafka release in one commit. It cannot be undone. Repeating it with
+	// the same arguments changes nothing. It fails with INVALID_REQUEST if a voter has no Kafka
+	// listener, or if Kafka brokers could not work with the stored metadata.
 	EnableKafka(ctx context.Context, in *EnableKafkaRequest, opts ...grpc.CallOption) (*EnableKafkaResponse, error)
 	// Opens the Kafka listener after a restore or a recovery, and lets brokers be unfenced. It changes
 	// nothing if the listener is open. It fails with INVALID_REQUEST while brokers are running, and
@@ -114,9 +114,9 @@ func (c *kafkaServiceClient) DescribeKafka(ctx context.Context, in *DescribeKafk
 // Prepares a cluster for unmodified Apache Kafka brokers, which connect to the controllers' Kafka
 // listeners.
 type KafkaServiceServer interface {
-	// Finalizes the features of a Kafka release in one commit. It needs metadata.version 6 and cannot
-	// be undone. Repeating it with the same arguments changes nothing. It fails with INVALID_REQUEST
-	// if a voter has no Kafka listener, or if Kafka brokers could not work with the stored metadata.
+	// Finalizes the features of a Kafka release in one commit. It cannot be undone. Repeating it with
+	// the same arguments changes nothing. It fails with INVALID_REQUEST if a voter has no Kafka
+	// listener, or if Kafka brokers could not work with the stored metadata.
 	EnableKafka(context.Context, *EnableKafkaRequest) (*EnableKafkaResponse, error)
 	// Opens the Kafka listener after a restore or a recovery, and lets brokers be unfenced. It changes
 	// nothing if the listener is open. It fails with INVALID_REQUEST while brokers are running, and

@@ -998,15 +998,15 @@ type CommitSummary struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	Offset       int64                  `protobuf:"varint,1,opt,name=offset,proto3" json:"offset,omitempty"`                                   // of its first record
 	AppendTimeMs int64                  `protobuf:"varint,2,opt,name=append_time_ms,json=appendTimeMs,proto3" json:"append_time_ms,omitempty"` // by the leader's clock, Unix milliseconds
-	// The principal and address of the caller, recorded from metadata.version 4 on. Empty if unknown,
-	// and for state reports of brokers and automatic changes by controllers. If a change spans
-	// several commits, the last one names the caller.
+	// The principal and address of the caller. Empty if unknown, and for state reports of brokers and
+	// automatic changes by controllers. If a change spans several commits, the last one names the
+	// caller.
 	Principal     string         `protobuf:"bytes,3,opt,name=principal,proto3" json:"principal,omitempty"`
 	Address       string         `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
 	Reason        string         `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`                               // WriteOptions.reason
 	Changes       []*ThingChange `protobuf:"bytes,6,rep,name=changes,proto3" json:"changes,omitempty"`                             // the first 100
 	ChangeCount   int32          `protobuf:"varint,7,opt,name=change_count,json=changeCount,proto3" json:"change_count,omitempty"` // the total number
-	Epoch         int32          `protobuf:"varint,8,opt,name=epoch,proto3" json:"epoch,omitempty"`                                // of the leader that wrote it; 0: the controller runs an earlier release
+	Epoch         int32          `protobuf:"varint,8,opt,name=epoch,proto3" json:"epoch,omitempty"`                                // of the leader that wrote it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

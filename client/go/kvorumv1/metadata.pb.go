@@ -391,6 +391,7 @@ type Precondition struct {
 	//	*Precondition_Claim
 	//	*Precondition_EntryWrites_
 	//	*Precondition_Range
+	//	*Precondition_PartitionLeader
 	Condition     isPrecondition_Condition `protobuf_oneof:"condition"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -505,6 +506,15 @@ func (x *Precondition) GetRange() *RangeState {
 	return nil
 }
 
+func (x *Precondition) GetPartitionLeader() *Precondition_PartitionLeaderIs {
+	if x != nil {
+		if x, ok := x.Condition.(*Precondition_PartitionLeader); ok {
+			return x.PartitionLeader
+		}
+	}
+	return nil
+}
+
 type isPrecondition_Condition interface {
 	isPrecondition_Condition()
 }
@@ -543,6 +553,10 @@ type Precondition_Range struct {
 	Range *RangeState `protobuf:"bytes,8,opt,name=range,proto3,oneof"`
 }
 
+type Precondition_PartitionLeader struct {
+	PartitionLeader *Precondition_PartitionLeaderIs `protobuf:"bytes,9,opt,name=partition_leader,json=partitionLeader,proto3,oneof"`
+}
+
 func (*Precondition_Entry) isPrecondition_Condition() {}
 
 func (*Precondition_Topic) isPrecondition_Condition() {}
@@ -558,6 +572,8 @@ func (*Precondition_Claim) isPrecondition_Condition() {}
 func (*Precondition_EntryWrites_) isPrecondition_Condition() {}
 
 func (*Precondition_Range) isPrecondition_Condition() {}
+
+func (*Precondition_PartitionLeader) isPrecondition_Condition() {}
 
 type CommitRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -1225,7 +1241,7 @@ func (x *Precondition_EntryVersion) GetVersion() int64 {
 	return 0
 }
 
-// Needs metadata.version 10. After a mismatch, ErrorInfo.metadata has the entry's `write_count`.
+// After a mismatch, ErrorInfo.metadata has the entry's `write_count`.
 type Precondition_EntryWrites struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
@@ -1512,6 +1528,69 @@ func (x *Precondition_LockHeld) GetLockNumber() int64 {
 	return 0
 }
 
+// Requires that the partition has a leader in exactly this epoch, so that a deposed leader cannot
+// write. Otherwise, also if the topic was deleted, the transaction fails as for LockHeld. Needs
+// DESCRIBE on the topic.
+type Precondition_PartitionLeaderIs struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	TopicId        string                 `protobuf:"bytes,1,opt,name=topic_id,json=topicId,proto3" json:"topic_id,omitempty"` // a UUID, or the record's bytes in base64
+	PartitionIndex int32                  `protobuf:"varint,2,opt,name=partition_index,json=partitionIndex,proto3" json:"partition_index,omitempty"`
+	LeaderEpoch    int32                  `protobuf:"varint,3,opt,name=leader_epoch,json=leaderEpoch,proto3" json:"leader_epoch,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *Precondition_PartitionLeaderIs) Reset() {
+	*x = Precondition_PartitionLeaderIs{}
+	mi := &file_kvorum_v1_metadata_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Precondition_PartitionLeaderIs) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Precondition_PartitionLeaderIs) ProtoMessage() {}
+
+func (x *Precondition_PartitionLeaderIs) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_metadata_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Precondition_PartitionLeaderIs.ProtoReflect.Descriptor instead.
+func (*Precondition_PartitionLeaderIs) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_metadata_proto_rawDescGZIP(), []int{1, 6}
+}
+
+func (x *Precondition_PartitionLeaderIs) GetTopicId() string {
+	if x != nil {
+		return x.TopicId
+	}
+	return ""
+}
+
+func (x *Precondition_PartitionLeaderIs) GetPartitionIndex() int32 {
+	if x != nil {
+		return x.PartitionIndex
+	}
+	return 0
+}
+
+func (x *Precondition_PartitionLeaderIs) GetLeaderEpoch() int32 {
+	if x != nil {
+		return x.LeaderEpoch
+	}
+	return 0
+}
+
 var File_kvorum_v1_metadata_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_metadata_proto_rawDesc = "" +
@@ -1540,7 +1619,7 @@ const file_kvorum_v1_metadata_proto_rawDesc = "" +
 	"\x12put_expiring_entry\x18\x11 \x01(\v2\".kvorum.v1.PutExpiringEntryRequestH\x00R\x10putExpiringEntry\x12H\n" +
 	"\x0edelete_entries\x18\x12 \x01(\v2\x1f.kvorum.v1.DeleteEntriesRequestH\x00R\rdeleteEntries\x12B\n" +
 	"\fupdate_entry\x18\x13 \x01(\v2\x1d.kvorum.v1.UpdateEntryRequestH\x00R\vupdateEntryB\v\n" +
-	"\toperation\"\x87\b\n" +
+	"\toperation\"\xdb\t\n" +
 	"\fPrecondition\x12<\n" +
 	"\x05entry\x18\x01 \x01(\v2$.kvorum.v1.Precondition.EntryVersionH\x00R\x05entry\x127\n" +
 	"\x05topic\x18\x02 \x01(\v2\x1f.kvorum.v1.Precondition.TopicIsH\x00R\x05topic\x12:\n" +
@@ -1549,7 +1628,8 @@ const file_kvorum_v1_metadata_proto_rawDesc = "" +
 	"\x04lock\x18\x05 \x01(\v2 .kvorum.v1.Precondition.LockHeldH\x00R\x04lock\x121\n" +
 	"\x05claim\x18\x06 \x01(\v2\x19.kvorum.v1.PartitionClaimH\x00R\x05claim\x12H\n" +
 	"\fentry_writes\x18\a \x01(\v2#.kvorum.v1.Precondition.EntryWritesH\x00R\ventryWrites\x12-\n" +
-	"\x05range\x18\b \x01(\v2\x15.kvorum.v1.RangeStateH\x00R\x05range\x1aX\n" +
+	"\x05range\x18\b \x01(\v2\x15.kvorum.v1.RangeStateH\x00R\x05range\x12V\n" +
+	"\x10partition_leader\x18\t \x01(\v2).kvorum.v1.Precondition.PartitionLeaderIsH\x00R\x0fpartitionLeader\x1aX\n" +
 	"\fEntryVersion\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x18\n" +
@@ -1574,7 +1654,11 @@ const file_kvorum_v1_metadata_proto_rawDesc = "" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1f\n" +
 	"\vlock_number\x18\x03 \x01(\x03R\n" +
-	"lockNumberB\v\n" +
+	"lockNumber\x1az\n" +
+	"\x11PartitionLeaderIs\x12\x19\n" +
+	"\btopic_id\x18\x01 \x01(\tR\atopicId\x12'\n" +
+	"\x0fpartition_index\x18\x02 \x01(\x05R\x0epartitionIndex\x12!\n" +
+	"\fleader_epoch\x18\x03 \x01(\x05R\vleaderEpochB\v\n" +
 	"\tcondition\"\xd6\x01\n" +
 	"\rCommitRequest\x12\x1d\n" +
 	"\n" +
@@ -1641,7 +1725,7 @@ func file_kvorum_v1_metadata_proto_rawDescGZIP() []byte {
 	return file_kvorum_v1_metadata_proto_rawDescData
 }
 
-var file_kvorum_v1_metadata_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_kvorum_v1_metadata_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_kvorum_v1_metadata_proto_goTypes = []any{
 	(*Operation)(nil),                           // 0: kvorum.v1.Operation
 	(*Precondition)(nil),                        // 1: kvorum.v1.Precondition
@@ -1656,119 +1740,121 @@ var file_kvorum_v1_metadata_proto_goTypes = []any{
 	(*Precondition_ConfigIs)(nil),               // 10: kvorum.v1.Precondition.ConfigIs
 	(*Precondition_BrokerIs)(nil),               // 11: kvorum.v1.Precondition.BrokerIs
 	(*Precondition_LockHeld)(nil),               // 12: kvorum.v1.Precondition.LockHeld
-	(*PutEntryRequest)(nil),                     // 13: kvorum.v1.PutEntryRequest
-	(*DeleteEntryRequest)(nil),                  // 14: kvorum.v1.DeleteEntryRequest
-	(*CreateTopicsRequest)(nil),                 // 15: kvorum.v1.CreateTopicsRequest
-	(*DeleteTopicsRequest)(nil),                 // 16: kvorum.v1.DeleteTopicsRequest
-	(*CreatePartitionsRequest)(nil),             // 17: kvorum.v1.CreatePartitionsRequest
-	(*AlterConfigsRequest)(nil),                 // 18: kvorum.v1.AlterConfigsRequest
-	(*AlterClientQuotasRequest)(nil),            // 19: kvorum.v1.AlterClientQuotasRequest
-	(*CreateAclsRequest)(nil),                   // 20: kvorum.v1.CreateAclsRequest
-	(*DeleteAclsRequest)(nil),                   // 21: kvorum.v1.DeleteAclsRequest
-	(*AlterUserScramCredentialsRequest)(nil),    // 22: kvorum.v1.AlterUserScramCredentialsRequest
-	(*UpdateFeaturesRequest)(nil),               // 23: kvorum.v1.UpdateFeaturesRequest
-	(*ElectLeadersRequest)(nil),                 // 24: kvorum.v1.ElectLeadersRequest
-	(*AlterPartitionReassignmentsRequest)(nil),  // 25: kvorum.v1.AlterPartitionReassignmentsRequest
-	(*DrainBrokerRequest)(nil),                  // 26: kvorum.v1.DrainBrokerRequest
-	(*UndrainBrokerRequest)(nil),                // 27: kvorum.v1.UndrainBrokerRequest
-	(*UnregisterBrokerRequest)(nil),             // 28: kvorum.v1.UnregisterBrokerRequest
-	(*PutExpiringEntryRequest)(nil),             // 29: kvorum.v1.PutExpiringEntryRequest
-	(*DeleteEntriesRequest)(nil),                // 30: kvorum.v1.DeleteEntriesRequest
-	(*UpdateEntryRequest)(nil),                  // 31: kvorum.v1.UpdateEntryRequest
-	(*PartitionClaim)(nil),                      // 32: kvorum.v1.PartitionClaim
-	(*RangeState)(nil),                          // 33: kvorum.v1.RangeState
-	(*WriteOptions)(nil),                        // 34: kvorum.v1.WriteOptions
-	(*PutEntryResponse)(nil),                    // 35: kvorum.v1.PutEntryResponse
-	(*DeleteEntryResponse)(nil),                 // 36: kvorum.v1.DeleteEntryResponse
-	(*CreateTopicsResponse)(nil),                // 37: kvorum.v1.CreateTopicsResponse
-	(*DeleteTopicsResponse)(nil),                // 38: kvorum.v1.DeleteTopicsResponse
-	(*CreatePartitionsResponse)(nil),            // 39: kvorum.v1.CreatePartitionsResponse
-	(*AlterConfigsResponse)(nil),                // 40: kvorum.v1.AlterConfigsResponse
-	(*AlterClientQuotasResponse)(nil),           // 41: kvorum.v1.AlterClientQuotasResponse
-	(*CreateAclsResponse)(nil),                  // 42: kvorum.v1.CreateAclsResponse
-	(*DeleteAclsResponse)(nil),                  // 43: kvorum.v1.DeleteAclsResponse
-	(*AlterUserScramCredentialsResponse)(nil),   // 44: kvorum.v1.AlterUserScramCredentialsResponse
-	(*UpdateFeaturesResponse)(nil),              // 45: kvorum.v1.UpdateFeaturesResponse
-	(*ElectLeadersResponse)(nil),                // 46: kvorum.v1.ElectLeadersResponse
-	(*AlterPartitionReassignmentsResponse)(nil), // 47: kvorum.v1.AlterPartitionReassignmentsResponse
-	(*DrainBrokerResponse)(nil),                 // 48: kvorum.v1.DrainBrokerResponse
-	(*UndrainBrokerResponse)(nil),               // 49: kvorum.v1.UndrainBrokerResponse
-	(*UnregisterBrokerResponse)(nil),            // 50: kvorum.v1.UnregisterBrokerResponse
-	(*PutExpiringEntryResponse)(nil),            // 51: kvorum.v1.PutExpiringEntryResponse
-	(*DeleteEntriesResponse)(nil),               // 52: kvorum.v1.DeleteEntriesResponse
-	(*UpdateEntryResponse)(nil),                 // 53: kvorum.v1.UpdateEntryResponse
-	(*ResponseHeader)(nil),                      // 54: kvorum.v1.ResponseHeader
-	(*Position)(nil),                            // 55: kvorum.v1.Position
-	(Wait)(0),                                   // 56: kvorum.v1.Wait
-	(*durationpb.Duration)(nil),                 // 57: google.protobuf.Duration
-	(*ConfigResource)(nil),                      // 58: kvorum.v1.ConfigResource
+	(*Precondition_PartitionLeaderIs)(nil),      // 13: kvorum.v1.Precondition.PartitionLeaderIs
+	(*PutEntryRequest)(nil),                     // 14: kvorum.v1.PutEntryRequest
+	(*DeleteEntryRequest)(nil),                  // 15: kvorum.v1.DeleteEntryRequest
+	(*CreateTopicsRequest)(nil),                 // 16: kvorum.v1.CreateTopicsRequest
+	(*DeleteTopicsRequest)(nil),                 // 17: kvorum.v1.DeleteTopicsRequest
+	(*CreatePartitionsRequest)(nil),             // 18: kvorum.v1.CreatePartitionsRequest
+	(*AlterConfigsRequest)(nil),                 // 19: kvorum.v1.AlterConfigsRequest
+	(*AlterClientQuotasRequest)(nil),            // 20: kvorum.v1.AlterClientQuotasRequest
+	(*CreateAclsRequest)(nil),                   // 21: kvorum.v1.CreateAclsRequest
+	(*DeleteAclsRequest)(nil),                   // 22: kvorum.v1.DeleteAclsRequest
+	(*AlterUserScramCredentialsRequest)(nil),    // 23: kvorum.v1.AlterUserScramCredentialsRequest
+	(*UpdateFeaturesRequest)(nil),               // 24: kvorum.v1.UpdateFeaturesRequest
+	(*ElectLeadersRequest)(nil),                 // 25: kvorum.v1.ElectLeadersRequest
+	(*AlterPartitionReassignmentsRequest)(nil),  // 26: kvorum.v1.AlterPartitionReassignmentsRequest
+	(*DrainBrokerRequest)(nil),                  // 27: kvorum.v1.DrainBrokerRequest
+	(*UndrainBrokerRequest)(nil),                // 28: kvorum.v1.UndrainBrokerRequest
+	(*UnregisterBrokerRequest)(nil),             // 29: kvorum.v1.UnregisterBrokerRequest
+	(*PutExpiringEntryRequest)(nil),             // 30: kvorum.v1.PutExpiringEntryRequest
+	(*DeleteEntriesRequest)(nil),                // 31: kvorum.v1.DeleteEntriesRequest
+	(*UpdateEntryRequest)(nil),                  // 32: kvorum.v1.UpdateEntryRequest
+	(*PartitionClaim)(nil),                      // 33: kvorum.v1.PartitionClaim
+	(*RangeState)(nil),                          // 34: kvorum.v1.RangeState
+	(*WriteOptions)(nil),                        // 35: kvorum.v1.WriteOptions
+	(*PutEntryResponse)(nil),                    // 36: kvorum.v1.PutEntryResponse
+	(*DeleteEntryResponse)(nil),                 // 37: kvorum.v1.DeleteEntryResponse
+	(*CreateTopicsResponse)(nil),                // 38: kvorum.v1.CreateTopicsResponse
+	(*DeleteTopicsResponse)(nil),                // 39: kvorum.v1.DeleteTopicsResponse
+	(*CreatePartitionsResponse)(nil),            // 40: kvorum.v1.CreatePartitionsResponse
+	(*AlterConfigsResponse)(nil),                // 41: kvorum.v1.AlterConfigsResponse
+	(*AlterClientQuotasResponse)(nil),           // 42: kvorum.v1.AlterClientQuotasResponse
+	(*CreateAclsResponse)(nil),                  // 43: kvorum.v1.CreateAclsResponse
+	(*DeleteAclsResponse)(nil),                  // 44: kvorum.v1.DeleteAclsResponse
+	(*AlterUserScramCredentialsResponse)(nil),   // 45: kvorum.v1.AlterUserScramCredentialsResponse
+	(*UpdateFeaturesResponse)(nil),              // 46: kvorum.v1.UpdateFeaturesResponse
+	(*ElectLeadersResponse)(nil),                // 47: kvorum.v1.ElectLeadersResponse
+	(*AlterPartitionReassignmentsResponse)(nil), // 48: kvorum.v1.AlterPartitionReassignmentsResponse
+	(*DrainBrokerResponse)(nil),                 // 49: kvorum.v1.DrainBrokerResponse
+	(*UndrainBrokerResponse)(nil),               // 50: kvorum.v1.UndrainBrokerResponse
+	(*UnregisterBrokerResponse)(nil),            // 51: kvorum.v1.UnregisterBrokerResponse
+	(*PutExpiringEntryResponse)(nil),            // 52: kvorum.v1.PutExpiringEntryResponse
+	(*DeleteEntriesResponse)(nil),               // 53: kvorum.v1.DeleteEntriesResponse
+	(*UpdateEntryResponse)(nil),                 // 54: kvorum.v1.UpdateEntryResponse
+	(*ResponseHeader)(nil),                      // 55: kvorum.v1.ResponseHeader
+	(*Position)(nil),                            // 56: kvorum.v1.Position
+	(Wait)(0),                                   // 57: kvorum.v1.Wait
+	(*durationpb.Duration)(nil),                 // 58: google.protobuf.Duration
+	(*ConfigResource)(nil),                      // 59: kvorum.v1.ConfigResource
 }
 var file_kvorum_v1_metadata_proto_depIdxs = []int32{
-	13, // 0: kvorum.v1.Operation.put_entry:type_name -> kvorum.v1.PutEntryRequest
-	14, // 1: kvorum.v1.Operation.delete_entry:type_name -> kvorum.v1.DeleteEntryRequest
-	15, // 2: kvorum.v1.Operation.create_topics:type_name -> kvorum.v1.CreateTopicsRequest
-	16, // 3: kvorum.v1.Operation.delete_topics:type_name -> kvorum.v1.DeleteTopicsRequest
-	17, // 4: kvorum.v1.Operation.create_partitions:type_name -> kvorum.v1.CreatePartitionsRequest
-	18, // 5: kvorum.v1.Operation.alter_configs:type_name -> kvorum.v1.AlterConfigsRequest
-	19, // 6: kvorum.v1.Operation.alter_client_quotas:type_name -> kvorum.v1.AlterClientQuotasRequest
-	20, // 7: kvorum.v1.Operation.create_acls:type_name -> kvorum.v1.CreateAclsRequest
-	21, // 8: kvorum.v1.Operation.delete_acls:type_name -> kvorum.v1.DeleteAclsRequest
-	22, // 9: kvorum.v1.Operation.alter_user_scram_credentials:type_name -> kvorum.v1.AlterUserScramCredentialsRequest
-	23, // 10: kvorum.v1.Operation.update_features:type_name -> kvorum.v1.UpdateFeaturesRequest
-	24, // 11: kvorum.v1.Operation.elect_leaders:type_name -> kvorum.v1.ElectLeadersRequest
-	25, // 12: kvorum.v1.Operation.alter_partition_reassignments:type_name -> kvorum.v1.AlterPartitionReassignmentsRequest
-	26, // 13: kvorum.v1.Operation.drain_broker:type_name -> kvorum.v1.DrainBrokerRequest
-	27, // 14: kvorum.v1.Operation.undrain_broker:type_name -> kvorum.v1.UndrainBrokerRequest
-	28, // 15: kvorum.v1.Operation.unregister_broker:type_name -> kvorum.v1.UnregisterBrokerRequest
-	29, // 16: kvorum.v1.Operation.put_expiring_entry:type_name -> kvorum.v1.PutExpiringEntryRequest
-	30, // 17: kvorum.v1.Operation.delete_entries:type_name -> kvorum.v1.DeleteEntriesRequest
-	31, // 18: kvorum.v1.Operation.update_entry:type_name -> kvorum.v1.UpdateEntryRequest
+	14, // 0: kvorum.v1.Operation.put_entry:type_name -> kvorum.v1.PutEntryRequest
+	15, // 1: kvorum.v1.Operation.delete_entry:type_name -> kvorum.v1.DeleteEntryRequest
+	16, // 2: kvorum.v1.Operation.create_topics:type_name -> kvorum.v1.CreateTopicsRequest
+	17, // 3: kvorum.v1.Operation.delete_topics:type_name -> kvorum.v1.DeleteTopicsRequest
+	18, // 4: kvorum.v1.Operation.create_partitions:type_name -> kvorum.v1.CreatePartitionsRequest
+	19, // 5: kvorum.v1.Operation.alter_configs:type_name -> kvorum.v1.AlterConfigsRequest
+	20, // 6: kvorum.v1.Operation.alter_client_quotas:type_name -> kvorum.v1.AlterClientQuotasRequest
+	21, // 7: kvorum.v1.Operation.create_acls:type_name -> kvorum.v1.CreateAclsRequest
+	22, // 8: kvorum.v1.Operation.delete_acls:type_name -> kvorum.v1.DeleteAclsRequest
+	23, // 9: kvorum.v1.Operation.alter_user_scram_credentials:type_name -> kvorum.v1.AlterUserScramCredentialsRequest
+	24, // 10: kvorum.v1.Operation.update_features:type_name -> kvorum.v1.UpdateFeaturesRequest
+	25, // 11: kvorum.v1.Operation.elect_leaders:type_name -> kvorum.v1.ElectLeadersRequest
+	26, // 12: kvorum.v1.Operation.alter_partition_reassignments:type_name -> kvorum.v1.AlterPartitionReassignmentsRequest
+	27, // 13: kvorum.v1.Operation.drain_broker:type_name -> kvorum.v1.DrainBrokerRequest
+	28, // 14: kvorum.v1.Operation.undrain_broker:type_name -> kvorum.v1.UndrainBrokerRequest
+	29, // 15: kvorum.v1.Operation.unregister_broker:type_name -> kvorum.v1.UnregisterBrokerRequest
+	30, // 16: kvorum.v1.Operation.put_expiring_entry:type_name -> kvorum.v1.PutExpiringEntryRequest
+	31, // 17: kvorum.v1.Operation.delete_entries:type_name -> kvorum.v1.DeleteEntriesRequest
+	32, // 18: kvorum.v1.Operation.update_entry:type_name -> kvorum.v1.UpdateEntryRequest
 	7,  // 19: kvorum.v1.Precondition.entry:type_name -> kvorum.v1.Precondition.EntryVersion
 	9,  // 20: kvorum.v1.Precondition.topic:type_name -> kvorum.v1.Precondition.TopicIs
 	10, // 21: kvorum.v1.Precondition.config:type_name -> kvorum.v1.Precondition.ConfigIs
 	11, // 22: kvorum.v1.Precondition.broker:type_name -> kvorum.v1.Precondition.BrokerIs
 	12, // 23: kvorum.v1.Precondition.lock:type_name -> kvorum.v1.Precondition.LockHeld
-	32, // 24: kvorum.v1.Precondition.claim:type_name -> kvorum.v1.PartitionClaim
+	33, // 24: kvorum.v1.Precondition.claim:type_name -> kvorum.v1.PartitionClaim
 	8,  // 25: kvorum.v1.Precondition.entry_writes:type_name -> kvorum.v1.Precondition.EntryWrites
-	33, // 26: kvorum.v1.Precondition.range:type_name -> kvorum.v1.RangeState
-	0,  // 27: kvorum.v1.CommitRequest.operations:type_name -> kvorum.v1.Operation
-	1,  // 28: kvorum.v1.CommitRequest.preconditions:type_name -> kvorum.v1.Precondition
-	34, // 29: kvorum.v1.CommitRequest.options:type_name -> kvorum.v1.WriteOptions
-	35, // 30: kvorum.v1.OperationResult.put_entry:type_name -> kvorum.v1.PutEntryResponse
-	36, // 31: kvorum.v1.OperationResult.delete_entry:type_name -> kvorum.v1.DeleteEntryResponse
-	37, // 32: kvorum.v1.OperationResult.create_topics:type_name -> kvorum.v1.CreateTopicsResponse
-	38, // 33: kvorum.v1.OperationResult.delete_topics:type_name -> kvorum.v1.DeleteTopicsResponse
-	39, // 34: kvorum.v1.OperationResult.create_partitions:type_name -> kvorum.v1.CreatePartitionsResponse
-	40, // 35: kvorum.v1.OperationResult.alter_configs:type_name -> kvorum.v1.AlterConfigsResponse
-	41, // 36: kvorum.v1.OperationResult.alter_client_quotas:type_name -> kvorum.v1.AlterClientQuotasResponse
-	42, // 37: kvorum.v1.OperationResult.create_acls:type_name -> kvorum.v1.CreateAclsResponse
-	43, // 38: kvorum.v1.OperationResult.delete_acls:type_name -> kvorum.v1.DeleteAclsResponse
-	44, // 39: kvorum.v1.OperationResult.alter_user_scram_credentials:type_name -> kvorum.v1.AlterUserScramCredentialsResponse
-	45, // 40: kvorum.v1.OperationResult.update_features:type_name -> kvorum.v1.UpdateFeaturesResponse
-	46, // 41: kvorum.v1.OperationResult.elect_leaders:type_name -> kvorum.v1.ElectLeadersResponse
-	47, // 42: kvorum.v1.OperationResult.alter_partition_reassignments:type_name -> kvorum.v1.AlterPartitionReassignmentsResponse
-	48, // 43: kvorum.v1.OperationResult.drain_broker:type_name -> kvorum.v1.DrainBrokerResponse
-	49, // 44: kvorum.v1.OperationResult.undrain_broker:type_name -> kvorum.v1.UndrainBrokerResponse
-	50, // 45: kvorum.v1.OperationResult.unregister_broker:type_name -> kvorum.v1.UnregisterBrokerResponse
-	51, // 46: kvorum.v1.OperationResult.put_expiring_entry:type_name -> kvorum.v1.PutExpiringEntryResponse
-	52, // 47: kvorum.v1.OperationResult.delete_entries:type_name -> kvorum.v1.DeleteEntriesResponse
-	53, // 48: kvorum.v1.OperationResult.update_entry:type_name -> kvorum.v1.UpdateEntryResponse
-	54, // 49: kvorum.v1.CommitResponse.header:type_name -> kvorum.v1.ResponseHeader
-	3,  // 50: kvorum.v1.CommitResponse.results:type_name -> kvorum.v1.OperationResult
-	55, // 51: kvorum.v1.AwaitAppliedRequest.position:type_name -> kvorum.v1.Position
-	56, // 52: kvorum.v1.AwaitAppliedRequest.wait:type_name -> kvorum.v1.Wait
-	57, // 53: kvorum.v1.AwaitAppliedRequest.wait_timeout:type_name -> google.protobuf.Duration
-	54, // 54: kvorum.v1.AwaitAppliedResponse.header:type_name -> kvorum.v1.ResponseHeader
-	58, // 55: kvorum.v1.Precondition.ConfigIs.resource:type_name -> kvorum.v1.ConfigResource
-	5,  // 56: kvorum.v1.MetadataService.AwaitApplied:input_type -> kvorum.v1.AwaitAppliedRequest
-	2,  // 57: kvorum.v1.MetadataService.Commit:input_type -> kvorum.v1.CommitRequest
-	6,  // 58: kvorum.v1.MetadataService.AwaitApplied:output_type -> kvorum.v1.AwaitAppliedResponse
-	4,  // 59: kvorum.v1.MetadataService.Commit:output_type -> kvorum.v1.CommitResponse
-	58, // [58:60] is the sub-list for method output_type
-	56, // [56:58] is the sub-list for method input_type
-	56, // [56:56] is the sub-list for extension type_name
-	56, // [56:56] is the sub-list for extension extendee
-	0,  // [0:56] is the sub-list for field type_name
+	34, // 26: kvorum.v1.Precondition.range:type_name -> kvorum.v1.RangeState
+	13, // 27: kvorum.v1.Precondition.partition_leader:type_name -> kvorum.v1.Precondition.PartitionLeaderIs
+	0,  // 28: kvorum.v1.CommitRequest.operations:type_name -> kvorum.v1.Operation
+	1,  // 29: kvorum.v1.CommitRequest.preconditions:type_name -> kvorum.v1.Precondition
+	35, // 30: kvorum.v1.CommitRequest.options:type_name -> kvorum.v1.WriteOptions
+	36, // 31: kvorum.v1.OperationResult.put_entry:type_name -> kvorum.v1.PutEntryResponse
+	37, // 32: kvorum.v1.OperationResult.delete_entry:type_name -> kvorum.v1.DeleteEntryResponse
+	38, // 33: kvorum.v1.OperationResult.create_topics:type_name -> kvorum.v1.CreateTopicsResponse
+	39, // 34: kvorum.v1.OperationResult.delete_topics:type_name -> kvorum.v1.DeleteTopicsResponse
+	40, // 35: kvorum.v1.OperationResult.create_partitions:type_name -> kvorum.v1.CreatePartitionsResponse
+	41, // 36: kvorum.v1.OperationResult.alter_configs:type_name -> kvorum.v1.AlterConfigsResponse
+	42, // 37: kvorum.v1.OperationResult.alter_client_quotas:type_name -> kvorum.v1.AlterClientQuotasResponse
+	43, // 38: kvorum.v1.OperationResult.create_acls:type_name -> kvorum.v1.CreateAclsResponse
+	44, // 39: kvorum.v1.OperationResult.delete_acls:type_name -> kvorum.v1.DeleteAclsResponse
+	45, // 40: kvorum.v1.OperationResult.alter_user_scram_credentials:type_name -> kvorum.v1.AlterUserScramCredentialsResponse
+	46, // 41: kvorum.v1.OperationResult.update_features:type_name -> kvorum.v1.UpdateFeaturesResponse
+	47, // 42: kvorum.v1.OperationResult.elect_leaders:type_name -> kvorum.v1.ElectLeadersResponse
+	48, // 43: kvorum.v1.OperationResult.alter_partition_reassignments:type_name -> kvorum.v1.AlterPartitionReassignmentsResponse
+	49, // 44: kvorum.v1.OperationResult.drain_broker:type_name -> kvorum.v1.DrainBrokerResponse
+	50, // 45: kvorum.v1.OperationResult.undrain_broker:type_name -> kvorum.v1.UndrainBrokerResponse
+	51, // 46: kvorum.v1.OperationResult.unregister_broker:type_name -> kvorum.v1.UnregisterBrokerResponse
+	52, // 47: kvorum.v1.OperationResult.put_expiring_entry:type_name -> kvorum.v1.PutExpiringEntryResponse
+	53, // 48: kvorum.v1.OperationResult.delete_entries:type_name -> kvorum.v1.DeleteEntriesResponse
+	54, // 49: kvorum.v1.OperationResult.update_entry:type_name -> kvorum.v1.UpdateEntryResponse
+	55, // 50: kvorum.v1.CommitResponse.header:type_name -> kvorum.v1.ResponseHeader
+	3,  // 51: kvorum.v1.CommitResponse.results:type_name -> kvorum.v1.OperationResult
+	56, // 52: kvorum.v1.AwaitAppliedRequest.position:type_name -> kvorum.v1.Position
+	57, // 53: kvorum.v1.AwaitAppliedRequest.wait:type_name -> kvorum.v1.Wait
+	58, // 54: kvorum.v1.AwaitAppliedRequest.wait_timeout:type_name -> google.protobuf.Duration
+	55, // 55: kvorum.v1.AwaitAppliedResponse.header:type_name -> kvorum.v1.ResponseHeader
+	59, // 56: kvorum.v1.Precondition.ConfigIs.resource:type_name -> kvorum.v1.ConfigResource
+	5,  // 57: kvorum.v1.MetadataService.AwaitApplied:input_type -> kvorum.v1.AwaitAppliedRequest
+	2,  // 58: kvorum.v1.MetadataService.Commit:input_type -> kvorum.v1.CommitRequest
+	6,  // 59: kvorum.v1.MetadataService.AwaitApplied:output_type -> kvorum.v1.AwaitAppliedResponse
+	4,  // 60: kvorum.v1.MetadataService.Commit:output_type -> kvorum.v1.CommitResponse
+	59, // [59:61] is the sub-list for method output_type
+	57, // [57:59] is the sub-list for method input_type
+	57, // [57:57] is the sub-list for extension type_name
+	57, // [57:57] is the sub-list for extension extendee
+	0,  // [0:57] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_metadata_proto_init() }
@@ -1817,6 +1903,7 @@ func file_kvorum_v1_metadata_proto_init() {
 		(*Precondition_Claim)(nil),
 		(*Precondition_EntryWrites_)(nil),
 		(*Precondition_Range)(nil),
+		(*Precondition_PartitionLeader)(nil),
 	}
 	file_kvorum_v1_metadata_proto_msgTypes[3].OneofWrappers = []any{
 		(*OperationResult_PutEntry)(nil),
@@ -1846,7 +1933,7 @@ func file_kvorum_v1_metadata_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_metadata_proto_rawDesc), len(file_kvorum_v1_metadata_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   13,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -384,7 +384,7 @@ type MoveStatus struct {
 	ReachableIds []int32                `protobuf:"varint,7,rep,packed,name=reachable_ids,json=reachableIds,proto3" json:"reachable_ids,omitempty"` // the controllers that answer it
 	State        *MoveState             `protobuf:"bytes,8,opt,name=state,proto3" json:"state,omitempty"`
 	Candidacy    *MoveStatus_Candidacy  `protobuf:"bytes,9,opt,name=candidacy,proto3" json:"candidacy,omitempty"`
-	// The epoch of the working leader that this member is in contact with, or 0. Release 0.2 omits it.
+	// The epoch of the working leader that this member is in contact with, or 0.
 	LeaderEpoch   *int32        `protobuf:"varint,10,opt,name=leader_epoch,json=leaderEpoch,proto3,oneof" json:"leader_epoch,omitempty"`
 	Members       []*KafkaVoter `protobuf:"bytes,11,rep,name=members,proto3" json:"members,omitempty"`              // the current voters, without directory ids
 	IsUsed        bool          `protobuf:"varint,12,opt,name=is_used,json=isUsed,proto3" json:"is_used,omitempty"` // its cluster has imported metadata, or a client has written to it

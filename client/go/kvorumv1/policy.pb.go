@@ -83,7 +83,7 @@ func (x *SetPolicyRequest) GetOptions() *WriteOptions {
 type SetPolicyResponse struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	Header             *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
-	SelectedTopicCount *int32                 `protobuf:"varint,12,opt,name=selected_topic_count,json=selectedTopicCount,proto3,oneof" json:"selected_topic_count,omitempty"` // of the existing topics; absent from older releases
+	SelectedTopicCount *int32                 `protobuf:"varint,12,opt,name=selected_topic_count,json=selectedTopicCount,proto3,oneof" json:"selected_topic_count,omitempty"` // of the existing topics
 	Replaced           *TopicPolicyRecord     `protobuf:"bytes,13,opt,name=replaced,proto3" json:"replaced,omitempty"`                                                        // absent if the policy is new or unchanged
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache

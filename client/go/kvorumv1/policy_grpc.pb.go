@@ -28,8 +28,8 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Manages the rules that topics must follow. It needs metadata.version 7. A request that adds or
-// worsens a violation fails with POLICY_VIOLATION, even for a super-user.
+// Manages the rules that topics must follow. A request that adds or worsens a violation fails with
+// POLICY_VIOLATION, even for a super-user.
 type PolicyServiceClient interface {
 	// Creates or replaces a policy. Existing topics do not have to comply. It fails with
 	// INVALID_REQUEST if the policy is invalid, or if no topic could satisfy it.
@@ -93,8 +93,8 @@ func (c *policyServiceClient) CheckPolicies(ctx context.Context, in *CheckPolici
 // All implementations must embed UnimplementedPolicyServiceServer
 // for forward compatibility.
 //
-// Manages the rules that topics must follow. It needs metadata.version 7. A request that adds or
-// worsens a violation fails with POLICY_VIOLATION, even for a super-user.
+// Manages the rules that topics must follow. A request that adds or worsens a violation fails with
+// POLICY_VIOLATION, even for a super-user.
 type PolicyServiceServer interface {
 	// Creates or replaces a policy. Existing topics do not have to comply. It fails with
 	// INVALID_REQUEST if the policy is invalid, or if no topic could satisfy it.

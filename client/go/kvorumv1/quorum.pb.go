@@ -1208,7 +1208,7 @@ type DataPlaneStatus struct {
 	DrainedBrokers     []int32                             `protobuf:"varint,21,rep,packed,name=drained_brokers,json=drainedBrokers,proto3" json:"drained_brokers,omitempty"`
 	RefusedBrokers     []*DataPlaneStatus_RefusedBroker    `protobuf:"bytes,22,rep,name=refused_brokers,json=refusedBrokers,proto3" json:"refused_brokers,omitempty"`             // by id
 	StalledBrokers     []int32                             `protobuf:"varint,23,rep,packed,name=stalled_brokers,json=stalledBrokers,proto3" json:"stalled_brokers,omitempty"`     // see StalledBrokersRecord
-	LacksKafkaHistory  bool                                `protobuf:"varint,24,opt,name=lacks_kafka_history,json=lacksKafkaHistory,proto3" json:"lacks_kafka_history,omitempty"` // a Kafka cluster's level is too low for KafkaHistoryRecord
+	LacksKafkaHistory  bool                                `protobuf:"varint,24,opt,name=lacks_kafka_history,json=lacksKafkaHistory,proto3" json:"lacks_kafka_history,omitempty"` // never set
 	FillingNamespaces  []*DataPlaneStatus_FillingNamespace `protobuf:"bytes,50,rep,name=filling_namespaces,json=fillingNamespaces,proto3" json:"filling_namespaces,omitempty"`    // the 10 fullest, in descending order
 	FillingSessions    []*DataPlaneStatus_FillingSession   `protobuf:"bytes,70,rep,name=filling_sessions,json=fillingSessions,proto3" json:"filling_sessions,omitempty"`          // the 10 fullest, in descending order
 	Room               *DataPlaneStatus_Room               `protobuf:"bytes,90,opt,name=room,proto3" json:"room,omitempty"`                                                       // absent without tenants
@@ -1706,8 +1706,8 @@ type DescribeQuorumResponse struct {
 	Security             *NodeSecurity `protobuf:"bytes,17,opt,name=security,proto3" json:"security,omitempty"`
 	// Absent unless the active controller answers and the caller has DESCRIBE on the cluster.
 	DataPlane         *DataPlaneStatus   `protobuf:"bytes,18,opt,name=data_plane,json=dataPlane,proto3" json:"data_plane,omitempty"`
-	GenerationSummary *GenerationSummary `protobuf:"bytes,30,opt,name=generation_summary,json=generationSummary,proto3" json:"generation_summary,omitempty"` // absent in earlier releases
-	ProcessId         uint64             `protobuf:"fixed64,31,opt,name=process_id,json=processId,proto3" json:"process_id,omitempty"`                       // generated randomly at each start; 0 in earlier releases
+	GenerationSummary *GenerationSummary `protobuf:"bytes,30,opt,name=generation_summary,json=generationSummary,proto3" json:"generation_summary,omitempty"`
+	ProcessId         uint64             `protobuf:"fixed64,31,opt,name=process_id,json=processId,proto3" json:"process_id,omitempty"` // generated randomly at each start
 	Rivals            []*Rival           `protobuf:"bytes,32,rep,name=rivals,proto3" json:"rivals,omitempty"`
 	// Set if the answering node is a sole voter that has stopped leading, because this node leads another
 	// history or generation and has called it.

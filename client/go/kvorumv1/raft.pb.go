@@ -467,7 +467,7 @@ type ReadBarrierRequest struct {
 	Renewal *ReadBarrierRequest_Renewal `protobuf:"bytes,2,opt,name=renewal,proto3" json:"renewal,omitempty"` // absent for reads
 	Leases  []*LeaseQuery               `protobuf:"bytes,3,rep,name=leases,proto3" json:"leases,omitempty"`
 	// The epoch in which the sender follows the receiver. If it is set, the request itself counts as
-	// the sender's confirmation of the leadership. It is 0 with renewals, and in earlier releases.
+	// the sender's confirmation of the leadership. It is 0 with renewals.
 	FollowerEpoch int32 `protobuf:"varint,4,opt,name=follower_epoch,json=followerEpoch,proto3" json:"follower_epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -535,7 +535,7 @@ type ReadBarrierResponse struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Header     *RaftResponseHeader    `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
 	ReadOffset int64                  `protobuf:"varint,2,opt,name=read_offset,json=readOffset,proto3" json:"read_offset,omitempty"` // without an error
-	// The outcome of the request's renewal. A leader of an earlier release omits it.
+	// The outcome of the request's renewal.
 	Renewal       *ItemStatus    `protobuf:"bytes,3,opt,name=renewal,proto3" json:"renewal,omitempty"`
 	Leases        []*LeaseAnswer `protobuf:"bytes,4,rep,name=leases,proto3" json:"leases,omitempty"` // in the order of the request
 	unknownFields protoimpl.UnknownFields

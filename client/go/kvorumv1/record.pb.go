@@ -315,7 +315,7 @@ const (
 	AclOperation_ACL_OPERATION_IDEMPOTENT_WRITE AclOperation = 12
 	AclOperation_ACL_OPERATION_CREATE_TOKENS    AclOperation = 13
 	AclOperation_ACL_OPERATION_DESCRIBE_TOKENS  AclOperation = 14
-	AclOperation_ACL_OPERATION_TWO_PHASE_COMMIT AclOperation = 15 // from metadata.version 7
+	AclOperation_ACL_OPERATION_TWO_PHASE_COMMIT AclOperation = 15
 )
 
 // Enum value maps for AclOperation.
@@ -1335,7 +1335,8 @@ type MetadataRecord_ProducerIds struct {
 }
 
 type MetadataRecord_CompletedRequest struct {
-	// Private kinds, for controllers only: never on a stream.
+	// The remaining kinds are private to the controllers. They never reach a stream, so a broker
+	// needs no code for them.
 	CompletedRequest *CompletedRequestRecord `protobuf:"bytes,60,opt,name=completed_request,json=completedRequest,proto3,oneof"`
 }
 
@@ -1704,7 +1705,7 @@ type RegisterBrokerRecord struct {
 	// The directories of `log_dirs` that accept no new replicas (KIP-1066). Absent unless a Kafka
 	// broker has reported some.
 	CordonedLogDirs *LogDirList `protobuf:"bytes,12,opt,name=cordoned_log_dirs,json=cordonedLogDirs,proto3" json:"cordoned_log_dirs,omitempty"`
-	// These need level 9, and are not part of the content digest. See RegisterBrokerRequest.
+	// These are not part of the content digest. See RegisterBrokerRequest.
 	Topics        []string `protobuf:"bytes,13,rep,name=topics,proto3" json:"topics,omitempty"` // sorted
 	Name          string   `protobuf:"bytes,14,opt,name=name,proto3" json:"name,omitempty"`
 	Ephemeral     bool     `protobuf:"varint,15,opt,name=ephemeral,proto3" json:"ephemeral,omitempty"`
@@ -2003,11 +2004,13 @@ func (x *BrokerRegistrationChangeRecord) GetLogDirs() [][]byte {
 }
 
 type TopicRecord struct {
-	state             protoimpl.MessageState `protogen:"open.v1"`
-	TopicId           []byte                 `protobuf:"bytes,1,opt,name=topic_id,json=topicId,proto3" json:"topic_id,omitempty"` // 16 bytes; never reused
-	Name              string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	MinInsyncReplicas int32                  `protobuf:"varint,3,opt,name=min_insync_replicas,json=minInsyncReplicas,proto3" json:"min_insync_replicas,omitempty"` // 0 or 1: not set, so the configs apply
-	Exclusive         bool                   `protobuf:"varint,4,opt,name=exclusive,proto3" json:"exclusive,omitempty"`                                            // see NewTopic.exclusive; not part of the content digest
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	TopicId []byte                 `protobuf:"bytes,1,opt,name=topic_id,json=topicId,proto3" json:"topic_id,omitempty"` // 16 bytes; never reused
+	Name    string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// Brokers ignore this, and use the config min.insync.replicas. Only topics from before release 0.8
+	// have more than 1 here, and the controller keeps that config set for them.
+	MinInsyncReplicas int32 `protobuf:"varint,3,opt,name=min_insync_replicas,json=minInsyncReplicas,proto3" json:"min_insync_replicas,omitempty"`
+	Exclusive         bool  `protobuf:"varint,4,opt,name=exclusive,proto3" json:"exclusive,omitempty"` // see NewTopic.exclusive; not part of the content digest
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -2146,8 +2149,8 @@ type PartitionRecord struct {
 	// is empty if the replica is not assigned yet or is in its broker's only directory. The list is
 	// empty if that applies to all replicas.
 	Directories [][]byte `protobuf:"bytes,13,rep,name=directories,proto3" json:"directories,omitempty"`
-	// A hint for the translation to Kafka's format, from level 8: 16 bytes for each replica, with the
-	// id of its broker's only directory, or zeros. It is not part of the partition's state.
+	// A hint for the translation to Kafka's format: 16 bytes for each replica, with the id of its
+	// broker's only directory, or zeros. It is not part of the partition's state.
 	OnlyDirectories []byte `protobuf:"bytes,30,opt,name=only_directories,json=onlyDirectories,proto3" json:"only_directories,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -2301,8 +2304,7 @@ type PartitionChangeRecord struct {
 	LeaderEpochRaised bool `protobuf:"varint,13,opt,name=leader_epoch_raised,json=leaderEpochRaised,proto3" json:"leader_epoch_raised,omitempty"`
 	// As in PartitionRecord. If both this and `replicas` are empty, the directories are unchanged.
 	Directories [][]byte `protobuf:"bytes,14,rep,name=directories,proto3" json:"directories,omitempty"`
-	// Hints for the translation to Kafka's format, from level 8. The fields above are complete
-	// without them.
+	// Hints for the translation to Kafka's format. The fields above are complete without them.
 	UnchangedFields uint32 `protobuf:"varint,15,opt,name=unchanged_fields,json=unchangedFields,proto3" json:"unchanged_fields,omitempty"`
 	OnlyDirectories []byte `protobuf:"bytes,30,opt,name=only_directories,json=onlyDirectories,proto3" json:"only_directories,omitempty"` // as in PartitionRecord, if `replicas` or `directories` is set
 	unknownFields   protoimpl.UnknownFields
@@ -2463,7 +2465,7 @@ type EntryRecord struct {
 	// A reader can ignore the next two fields, because they are not part of the content digest.
 	SessionId  string `protobuf:"bytes,6,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`     // like `owner`, for a client session; empty: none
 	LockNumber int64  `protobuf:"varint,7,opt,name=lock_number,json=lockNumber,proto3" json:"lock_number,omitempty"` // not 0: the entry is a lock, which that session holds
-	// The remaining fields need level 10, and are not part of the content digest. See EntryStats.
+	// The remaining fields are not part of the content digest. See EntryStats.
 	CreatedVersion int64 `protobuf:"varint,8,opt,name=created_version,json=createdVersion,proto3" json:"created_version,omitempty"` // 0: equal to `version`
 	RewriteCount   int64 `protobuf:"varint,9,opt,name=rewrite_count,json=rewriteCount,proto3" json:"rewrite_count,omitempty"`       // the number of writes minus one
 	CreatedMs      int64 `protobuf:"varint,10,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
@@ -2641,6 +2643,7 @@ func (x *RemoveEntryRecord) GetNamespace() string {
 
 // Advances the clock by which entries expire. The leader adds one every second, measured by its
 // monotonic clock, while such entries exist.
+// Private: never on a stream.
 type ExpiryClockRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Seconds       int64                  `protobuf:"varint,1,opt,name=seconds,proto3" json:"seconds,omitempty"`
@@ -2686,6 +2689,7 @@ func (x *ExpiryClockRecord) GetSeconds() int64 {
 }
 
 // Replaces the limits of one scope. A limit of 0 is not set.
+// Private: never on a stream.
 type EntryLimitsRecord struct {
 	state         protoimpl.MessageState  `protogen:"open.v1"`
 	Scope         EntryLimitsRecord_Scope `protobuf:"varint,1,opt,name=scope,proto3,enum=kvorum.v1.EntryLimitsRecord_Scope" json:"scope,omitempty"`
@@ -3075,7 +3079,7 @@ type AclBinding struct {
 	ResourceName  string                 `protobuf:"bytes,2,opt,name=resource_name,json=resourceName,proto3" json:"resource_name,omitempty"` // 1 to 249 bytes; "*": all, with LITERAL
 	PatternType   AclPatternType         `protobuf:"varint,3,opt,name=pattern_type,json=patternType,proto3,enum=kvorum.v1.AclPatternType" json:"pattern_type,omitempty"`
 	Principal     string                 `protobuf:"bytes,4,opt,name=principal,proto3" json:"principal,omitempty"` // "Type:name", for example "User:alice"
-	Host          string                 `protobuf:"bytes,5,opt,name=host,proto3" json:"host,omitempty"`           // an IP address, a CIDR range from metadata.version 6, or "*" for any
+	Host          string                 `protobuf:"bytes,5,opt,name=host,proto3" json:"host,omitempty"`           // an IP address, a CIDR range, or "*" for any
 	Operation     AclOperation           `protobuf:"varint,6,opt,name=operation,proto3,enum=kvorum.v1.AclOperation" json:"operation,omitempty"`
 	Permission    AclPermission          `protobuf:"varint,7,opt,name=permission,proto3,enum=kvorum.v1.AclPermission" json:"permission,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3267,6 +3271,7 @@ func (x *RemoveAccessControlEntryRecord) GetWasOfEntries() bool {
 }
 
 // Makes the controllers refuse every request of a principal. Replaces an earlier record.
+// Private: never on a stream.
 type BlockRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Principal     string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
@@ -3319,6 +3324,7 @@ func (x *BlockRecord) GetAclIds() [][]byte {
 	return nil
 }
 
+// Private: never on a stream.
 type RemoveBlockRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Principal     string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
@@ -3618,6 +3624,7 @@ func (x *ProducerIdsRecord) GetNextProducerId() int64 {
 
 // Records that the preceding records of this batch applied a mutation with a request_id. A retry
 // receives `reply` and is not applied again.
+// Private: never on a stream.
 type CompletedRequestRecord struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	RequestId []byte                 `protobuf:"bytes,1,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"` // 16 bytes, the client's
@@ -3628,8 +3635,7 @@ type CompletedRequestRecord struct {
 	Offset      int64  `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`                              // of this record
 	CompletedMs int64  `protobuf:"varint,5,opt,name=completed_ms,json=completedMs,proto3" json:"completed_ms,omitempty"` // the leader's wall clock, Unix milliseconds
 	Epoch       int32  `protobuf:"varint,6,opt,name=epoch,proto3" json:"epoch,omitempty"`                                // of this record
-	// From metadata.version 6, the id belongs to this principal. If it is empty, the id matches every
-	// caller. Lowering metadata.version below 6 clears this field and `address`.
+	// The id belongs to this principal. If it is empty, the id matches every caller.
 	Principal     string `protobuf:"bytes,7,opt,name=principal,proto3" json:"principal,omitempty"`
 	Address       string `protobuf:"bytes,8,opt,name=address,proto3" json:"address,omitempty"` // of an unauthenticated caller, whose share of the table is per address
 	unknownFields protoimpl.UnknownFields
@@ -3784,10 +3790,11 @@ func (x *StoredError) GetFacts() map[string]string {
 }
 
 // Expires the completed requests below `below_offset`, so their ids can be used again.
+// Private: never on a stream.
 type ExpireRequestsRecord struct {
 	state         protoimpl.MessageState           `protogen:"open.v1"`
 	BelowOffset   int64                            `protobuf:"varint,1,opt,name=below_offset,json=belowOffset,proto3" json:"below_offset,omitempty"`
-	Evictions     []*ExpireRequestsRecord_Eviction `protobuf:"bytes,2,rep,name=evictions,proto3" json:"evictions,omitempty"` // needs metadata.version 6
+	Evictions     []*ExpireRequestsRecord_Eviction `protobuf:"bytes,2,rep,name=evictions,proto3" json:"evictions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3838,6 +3845,7 @@ func (x *ExpireRequestsRecord) GetEvictions() []*ExpireRequestsRecord_Eviction {
 
 // Audit information for the preceding records of this batch: WriteOptions.reason and the caller. It
 // is not part of the state.
+// Private: never on a stream.
 type WriteReasonRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Reason        string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
@@ -3907,6 +3915,7 @@ func (x *WriteReasonRecord) GetOutcome() *TenantOutcome {
 }
 
 // The complete state of a client session. The time of the last renewal is soft state of the leader.
+// Private: never on a stream.
 type SessionRecord struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	SessionId   string                 `protobuf:"bytes,1,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"` // a UUID as text; never reused
@@ -4009,6 +4018,7 @@ func (x *SessionRecord) GetQueuedOffset() int64 {
 }
 
 // Ends a session. It follows the records that delete the session's entries, in the same batch.
+// Private: never on a stream.
 type RemoveSessionRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	SessionId     string                 `protobuf:"bytes,1,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`
@@ -4054,12 +4064,13 @@ func (x *RemoveSessionRecord) GetSessionId() string {
 }
 
 // The fencing token of the most recently granted lock.
+// Private: never on a stream.
 type LockNumberRecord struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	LockNumber int64                  `protobuf:"varint,1,opt,name=lock_number,json=lockNumber,proto3" json:"lock_number,omitempty"`
 	Generation uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"` // of the cluster that granted it
-	// The longest time to live that a session has had. Needs level 12. A record that raises it may
-	// repeat the previous number, which is 0 before the first grant.
+	// The longest time to live that a session has had. A record that raises it may repeat the previous
+	// number, which is 0 before the first grant.
 	LongestTtlMs  int64 `protobuf:"varint,3,opt,name=longest_ttl_ms,json=longestTtlMs,proto3" json:"longest_ttl_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4117,18 +4128,18 @@ func (x *LockNumberRecord) GetLongestTtlMs() int64 {
 }
 
 // Creates or changes the lease of one broker incarnation. Its deadline is soft state of the leader.
+// Private: never on a stream.
 type LeaseRecord struct {
-	state       protoimpl.MessageState `protogen:"open.v1"`
-	BrokerId    int32                  `protobuf:"varint,1,opt,name=broker_id,json=brokerId,proto3" json:"broker_id,omitempty"`
-	BrokerEpoch int64                  `protobuf:"varint,2,opt,name=broker_epoch,json=brokerEpoch,proto3" json:"broker_epoch,omitempty"` // identifies the lease, which can outlive the registration
-	DurationMs  int64                  `protobuf:"varint,3,opt,name=duration_ms,json=durationMs,proto3" json:"duration_ms,omitempty"`
-	Generation  uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"` // in which it was created; it cannot be renewed in another
-	Topics      []string               `protobuf:"bytes,5,rep,name=topics,proto3" json:"topics,omitempty"`          // the exclusive topics that the broker serves, sorted
-	// These need level 9.
-	ReportsProgress bool    `protobuf:"varint,6,opt,name=reports_progress,json=reportsProgress,proto3" json:"reports_progress,omitempty"` // a move to this broker waits until it is ready
-	Stopping        bool    `protobuf:"varint,7,opt,name=stopping,proto3" json:"stopping,omitempty"`
-	Principal       string  `protobuf:"bytes,8,opt,name=principal,proto3" json:"principal,omitempty"` // that registered an ephemeral node; empty: unknown
-	Capacity        float64 `protobuf:"fixed64,9,opt,name=capacity,proto3" json:"capacity,omitempty"` // see ClaimPartitionsRequest; needs level 10
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	BrokerId        int32                  `protobuf:"varint,1,opt,name=broker_id,json=brokerId,proto3" json:"broker_id,omitempty"`
+	BrokerEpoch     int64                  `protobuf:"varint,2,opt,name=broker_epoch,json=brokerEpoch,proto3" json:"broker_epoch,omitempty"` // identifies the lease, which can outlive the registration
+	DurationMs      int64                  `protobuf:"varint,3,opt,name=duration_ms,json=durationMs,proto3" json:"duration_ms,omitempty"`
+	Generation      uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"`                                  // in which it was created; it cannot be renewed in another
+	Topics          []string               `protobuf:"bytes,5,rep,name=topics,proto3" json:"topics,omitempty"`                                           // the exclusive topics that the broker serves, sorted
+	ReportsProgress bool                   `protobuf:"varint,6,opt,name=reports_progress,json=reportsProgress,proto3" json:"reports_progress,omitempty"` // a move to this broker waits until it is ready
+	Stopping        bool                   `protobuf:"varint,7,opt,name=stopping,proto3" json:"stopping,omitempty"`
+	Principal       string                 `protobuf:"bytes,8,opt,name=principal,proto3" json:"principal,omitempty"` // that registered an ephemeral node; empty: unknown
+	Capacity        float64                `protobuf:"fixed64,9,opt,name=capacity,proto3" json:"capacity,omitempty"` // see ClaimPartitionsRequest
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -4227,6 +4238,7 @@ func (x *LeaseRecord) GetCapacity() float64 {
 }
 
 // Deletes a lease and all its claims.
+// Private: never on a stream.
 type RemoveLeaseRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	BrokerEpoch   int64                  `protobuf:"varint,1,opt,name=broker_epoch,json=brokerEpoch,proto3" json:"broker_epoch,omitempty"`
@@ -4272,6 +4284,7 @@ func (x *RemoveLeaseRecord) GetBrokerEpoch() int64 {
 }
 
 // Changes the claims of one lease.
+// Private: never on a stream.
 type ClaimsRecord struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	BrokerEpoch    int64                  `protobuf:"varint,1,opt,name=broker_epoch,json=brokerEpoch,proto3" json:"broker_epoch,omitempty"`
@@ -4334,6 +4347,7 @@ func (x *ClaimsRecord) GetGrants() []*ClaimsRecord_Grants {
 
 // The generation that may grant claims. After a restore or a recovery, it is replaced only when all
 // leases of the earlier generation must have ended, including those that were lost.
+// Private: never on a stream.
 type ClaimGenerationRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Generation    *uint64                `protobuf:"varint,1,opt,name=generation,proto3,oneof" json:"generation,omitempty"` // absent: no exclusive topics or leases remain
@@ -4380,6 +4394,7 @@ func (x *ClaimGenerationRecord) GetGeneration() uint64 {
 
 // Makes this a Kafka cluster, permanently, and opens the Kafka listener. KafkaService.EnableKafka
 // and ResumeKafka write it.
+// Private: never on a stream.
 type KafkaClusterRecord struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The generation that may serve Kafka brokers. A restore or a recovery changes the cluster's
@@ -4391,15 +4406,14 @@ type KafkaClusterRecord struct {
 	// hold topics that this cluster lacks, so it receives no snapshot.
 	KraftEndOffset int64 `protobuf:"varint,10,opt,name=kraft_end_offset,json=kraftEndOffset,proto3" json:"kraft_end_offset,omitempty"`
 	KraftLastEpoch int32 `protobuf:"varint,11,opt,name=kraft_last_epoch,json=kraftLastEpoch,proto3" json:"kraft_last_epoch,omitempty"`
-	// From level 7, the epoch in which Kafka was enabled, or 0. A broker whose log ends in an earlier
-	// epoch is refused.
+	// The epoch in which Kafka was enabled, or 0. A broker whose log ends in an earlier epoch is
+	// refused.
 	Epoch int32 `protobuf:"varint,12,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	// From level 7, the voters of KRaft, if the controllers were started from its directories. Those
-	// of a static quorum have no directory ids. Those of a dynamic one follow the current voters, and
-	// have the ids in Kafka's meta.properties.
+	// The voters of KRaft, if the controllers were started from its directories. Those of a static
+	// quorum have no directory ids. Those of a dynamic one follow the current voters, and have the
+	// ids in Kafka's meta.properties.
 	KraftVoters []*KafkaVoter `protobuf:"bytes,13,rep,name=kraft_voters,json=kraftVoters,proto3" json:"kraft_voters,omitempty"`
-	// From level 7, the end of the record that handed the cluster back to KRaft, or 0. Nothing is
-	// written after it.
+	// The end of the record that handed the cluster back to KRaft, or 0. Nothing is written after it.
 	FinalOffset   int64 `protobuf:"varint,14,opt,name=final_offset,json=finalOffset,proto3" json:"final_offset,omitempty"`
 	FinalEpoch    int32 `protobuf:"varint,15,opt,name=final_epoch,json=finalEpoch,proto3" json:"final_epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -4499,8 +4513,9 @@ func (x *KafkaClusterRecord) GetFinalEpoch() int32 {
 	return 0
 }
 
-// The ancestry of a Kafka cluster's log, and the brokers that were found outside it. It needs level
-// 8. Each leader replaces it at the start of its epoch.
+// The ancestry of a Kafka cluster's log, and the brokers that were found outside it. Each leader
+// replaces it at the start of its epoch.
+// Private: never on a stream.
 type KafkaHistoryRecord struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Oldest first. They include those of the log that a take-over or a recovery continued.
@@ -4633,6 +4648,7 @@ func (x *KafkaVoter) GetPort() uint32 {
 
 // The voters as Kafka brokers see them. It is alone in its batch, which brokers receive as a control
 // batch.
+// Private: never on a stream.
 type KafkaQuorumRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ListenerName  string                 `protobuf:"bytes,1,opt,name=listener_name,json=listenerName,proto3" json:"listener_name,omitempty"`
@@ -4687,6 +4703,7 @@ func (x *KafkaQuorumRecord) GetVoters() []*KafkaVoter {
 
 // Rules for topics. It replaces the policy of the same name. In a pattern, `*` matches any text and
 // `?` matches one character. A bound of 0 is not set.
+// Private: never on a stream.
 type TopicPolicyRecord struct {
 	state              protoimpl.MessageState          `protogen:"open.v1"`
 	Name               string                          `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -4819,6 +4836,7 @@ func (x *TopicPolicyRecord) GetWarn() bool {
 	return false
 }
 
+// Private: never on a stream.
 type RemoveTopicPolicyRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -4863,8 +4881,9 @@ func (x *RemoveTopicPolicyRecord) GetName() string {
 	return ""
 }
 
-// Lists the brokers that send heartbeats but have stopped applying the log. They would not
+// Lists the brokers that send heartbeats but reject or no longer apply the log. They would not
 // learn of a new leadership, so they are elected only if no other replica can be.
+// Private: never on a stream.
 type StalledBrokersRecord struct {
 	state         protoimpl.MessageState                `protogen:"open.v1"`
 	Brokers       []*StalledBrokersRecord_StalledBroker `protobuf:"bytes,1,rep,name=brokers,proto3" json:"brokers,omitempty"`
@@ -4970,7 +4989,7 @@ type BalanceSettings struct {
 	HealAfterMs        *int64                 `protobuf:"varint,2,opt,name=heal_after_ms,json=healAfterMs,proto3,oneof" json:"heal_after_ms,omitempty"`                        // 0, the default, turns healing off
 	OnNewBroker        *bool                  `protobuf:"varint,3,opt,name=on_new_broker,json=onNewBroker,proto3,oneof" json:"on_new_broker,omitempty"`                        // rebalance after a new broker has joined
 	DiskLimitPercent   *int32                 `protobuf:"varint,4,opt,name=disk_limit_percent,json=diskLimitPercent,proto3,oneof" json:"disk_limit_percent,omitempty"`         // no move fills a disk beyond it; the default is 80
-	// A rebalance does not move these topics, and no operation spreads their leaders. Needs level 8.
+	// A rebalance does not move these topics, and no operation spreads their leaders.
 	ExcludedTopics *BalanceSettings_Topics `protobuf:"bytes,5,opt,name=excluded_topics,json=excludedTopics,proto3" json:"excluded_topics,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -5103,6 +5122,7 @@ func (x *BalanceOutcome) GetExceedsDiskLimit() bool {
 }
 
 // The complete state of balancing, which replaces the previous one. An empty record deletes it.
+// Private: never on a stream.
 type BalanceRecord struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Balancing is paused if the cluster has another generation, as after a restore or a recovery.
@@ -5117,7 +5137,7 @@ type BalanceRecord struct {
 	OwnLeaderRate   int64           `protobuf:"varint,8,opt,name=own_leader_rate,json=ownLeaderRate,proto3" json:"own_leader_rate,omitempty"`
 	OwnFollowerRate int64           `protobuf:"varint,9,opt,name=own_follower_rate,json=ownFollowerRate,proto3" json:"own_follower_rate,omitempty"`
 	KnownBrokers    []int32         `protobuf:"varint,10,rep,packed,name=known_brokers,json=knownBrokers,proto3" json:"known_brokers,omitempty"` // with on_new_broker, the brokers that are not new
-	Outcome         *BalanceOutcome `protobuf:"bytes,11,opt,name=outcome,proto3" json:"outcome,omitempty"`                                       // from level 8
+	Outcome         *BalanceOutcome `protobuf:"bytes,11,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -5232,12 +5252,11 @@ func (x *BalanceRecord) GetOutcome() *BalanceOutcome {
 // A user of one tenant. Binding User:ANONYMOUS admits the callers without credentials.
 type TenantBinding struct {
 	state     protoimpl.MessageState  `protogen:"open.v1"`
-	Principal string                  `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`                // such as "User:patroni"
-	ReadOnly  bool                    `protobuf:"varint,2,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"` // chooses the built-in role, which covers all keys
-	Password  *TenantBinding_Password `protobuf:"bytes,3,opt,name=password,proto3" json:"password,omitempty"`                  // absent if only a certificate identifies the principal
-	// The following need level 12.
-	OnlyRoles bool     `protobuf:"varint,4,opt,name=only_roles,json=onlyRoles,proto3" json:"only_roles,omitempty"` // the user has no built-in role
-	Roles     []string `protobuf:"bytes,5,rep,name=roles,proto3" json:"roles,omitempty"`                           // sorted; "root" need not be among the tenant's roles
+	Principal string                  `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`                   // such as "User:patroni"
+	ReadOnly  bool                    `protobuf:"varint,2,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`    // chooses the built-in role, which covers all keys
+	Password  *TenantBinding_Password `protobuf:"bytes,3,opt,name=password,proto3" json:"password,omitempty"`                     // absent if only a certificate identifies the principal
+	OnlyRoles bool                    `protobuf:"varint,4,opt,name=only_roles,json=onlyRoles,proto3" json:"only_roles,omitempty"` // the user has no built-in role
+	Roles     []string                `protobuf:"bytes,5,rep,name=roles,proto3" json:"roles,omitempty"`                           // sorted; "root" need not be among the tenant's roles
 	// The name is valid only on the tenant's own port, and no certificate of the cluster's CA has it.
 	IsLocal       bool `protobuf:"varint,6,opt,name=is_local,json=isLocal,proto3" json:"is_local,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -5369,32 +5388,32 @@ func (x *TenantRole) GetPermissions() []*TenantRole_Permission {
 	return nil
 }
 
-// Creates or changes a tenant, which is a private etcd. All tenant records need level 11.
+// Creates or changes a tenant, which is a private etcd.
+// Private: never on a stream.
 type TenantRecord struct {
-	state           protoimpl.MessageState `protogen:"open.v1"`
-	Id              uint64                 `protobuf:"fixed64,1,opt,name=id,proto3" json:"id,omitempty"` // random; never 0
-	Name            string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Secret          []byte                 `protobuf:"bytes,3,opt,name=secret,proto3" json:"secret,omitempty"` // signs the tokens
-	State           TenantState            `protobuf:"varint,4,opt,name=state,proto3,enum=kvorum.v1.TenantState" json:"state,omitempty"`
-	MaxBytes        int64                  `protobuf:"varint,5,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
-	MaxHistoryBytes int64                  `protobuf:"varint,6,opt,name=max_history_bytes,json=maxHistoryBytes,proto3" json:"max_history_bytes,omitempty"`
-	MaxLeases       int64                  `protobuf:"varint,7,opt,name=max_leases,json=maxLeases,proto3" json:"max_leases,omitempty"`
-	Bindings        []*TenantBinding       `protobuf:"bytes,8,rep,name=bindings,proto3" json:"bindings,omitempty"`                                     // sorted by principal
-	Generation      uint64                 `protobuf:"varint,9,opt,name=generation,proto3" json:"generation,omitempty"`                                // of the cluster, at the creation or the last jump
-	BaseRevision    int64                  `protobuf:"varint,10,opt,name=base_revision,json=baseRevision,proto3" json:"base_revision,omitempty"`       // a jump adds the time to it
-	ImportId        uint64                 `protobuf:"fixed64,11,opt,name=import_id,json=importId,proto3" json:"import_id,omitempty"`                  // of the import in progress
-	ImportRevision  int64                  `protobuf:"varint,12,opt,name=import_revision,json=importRevision,proto3" json:"import_revision,omitempty"` // of the file that is being imported
-	Revision        int64                  `protobuf:"varint,13,opt,name=revision,proto3" json:"revision,omitempty"`
-	Compacted       int64                  `protobuf:"varint,14,opt,name=compacted,proto3" json:"compacted,omitempty"` // reads and watches below it are refused; -1 before the first compaction
-	Trimmed         int64                  `protobuf:"varint,15,opt,name=trimmed,proto3" json:"trimmed,omitempty"`     // the changes below it are dropped; at most `compacted`
-	Change          string                 `protobuf:"bytes,16,opt,name=change,proto3" json:"change,omitempty"`        // describes this record for the audit trail; not part of the state
-	// The following need level 12.
-	Port                int32         `protobuf:"varint,17,opt,name=port,proto3" json:"port,omitempty"`                                                          // its own port, or -1 for the main port, or 0 to share that
-	ClientCa            string        `protobuf:"bytes,18,opt,name=client_ca,json=clientCa,proto3" json:"client_ca,omitempty"`                                   // in PEM; its certificates name this tenant's users
-	RequiresCertificate bool          `protobuf:"varint,19,opt,name=requires_certificate,json=requiresCertificate,proto3" json:"requires_certificate,omitempty"` // its port refuses connections without one
-	Roles               []*TenantRole `protobuf:"bytes,20,rep,name=roles,proto3" json:"roles,omitempty"`                                                         // sorted by name
-	AuthChanges         int64         `protobuf:"varint,21,opt,name=auth_changes,json=authChanges,proto3" json:"auth_changes,omitempty"`                         // counts the changes through etcd's Auth service
-	KeepHistoryMs       *int64        `protobuf:"varint,22,opt,name=keep_history_ms,json=keepHistoryMs,proto3,oneof" json:"keep_history_ms,omitempty"`           // see TenantLimits; absent for the default
+	state               protoimpl.MessageState `protogen:"open.v1"`
+	Id                  uint64                 `protobuf:"fixed64,1,opt,name=id,proto3" json:"id,omitempty"` // random; never 0
+	Name                string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Secret              []byte                 `protobuf:"bytes,3,opt,name=secret,proto3" json:"secret,omitempty"` // signs the tokens
+	State               TenantState            `protobuf:"varint,4,opt,name=state,proto3,enum=kvorum.v1.TenantState" json:"state,omitempty"`
+	MaxBytes            int64                  `protobuf:"varint,5,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
+	MaxHistoryBytes     int64                  `protobuf:"varint,6,opt,name=max_history_bytes,json=maxHistoryBytes,proto3" json:"max_history_bytes,omitempty"`
+	MaxLeases           int64                  `protobuf:"varint,7,opt,name=max_leases,json=maxLeases,proto3" json:"max_leases,omitempty"`
+	Bindings            []*TenantBinding       `protobuf:"bytes,8,rep,name=bindings,proto3" json:"bindings,omitempty"`                                     // sorted by principal
+	Generation          uint64                 `protobuf:"varint,9,opt,name=generation,proto3" json:"generation,omitempty"`                                // of the cluster, at the creation or the last jump
+	BaseRevision        int64                  `protobuf:"varint,10,opt,name=base_revision,json=baseRevision,proto3" json:"base_revision,omitempty"`       // a jump adds the time to it
+	ImportId            uint64                 `protobuf:"fixed64,11,opt,name=import_id,json=importId,proto3" json:"import_id,omitempty"`                  // of the import in progress
+	ImportRevision      int64                  `protobuf:"varint,12,opt,name=import_revision,json=importRevision,proto3" json:"import_revision,omitempty"` // of the file that is being imported
+	Revision            int64                  `protobuf:"varint,13,opt,name=revision,proto3" json:"revision,omitempty"`
+	Compacted           int64                  `protobuf:"varint,14,opt,name=compacted,proto3" json:"compacted,omitempty"`                                                // reads and watches below it are refused; -1 before the first compaction
+	Trimmed             int64                  `protobuf:"varint,15,opt,name=trimmed,proto3" json:"trimmed,omitempty"`                                                    // the changes below it are dropped; at most `compacted`
+	Change              string                 `protobuf:"bytes,16,opt,name=change,proto3" json:"change,omitempty"`                                                       // describes this record for the audit trail; not part of the state
+	Port                int32                  `protobuf:"varint,17,opt,name=port,proto3" json:"port,omitempty"`                                                          // its own port, or -1 for the main port, or 0 to share that
+	ClientCa            string                 `protobuf:"bytes,18,opt,name=client_ca,json=clientCa,proto3" json:"client_ca,omitempty"`                                   // in PEM; its certificates name this tenant's users
+	RequiresCertificate bool                   `protobuf:"varint,19,opt,name=requires_certificate,json=requiresCertificate,proto3" json:"requires_certificate,omitempty"` // its port refuses connections without one
+	Roles               []*TenantRole          `protobuf:"bytes,20,rep,name=roles,proto3" json:"roles,omitempty"`                                                         // sorted by name
+	AuthChanges         int64                  `protobuf:"varint,21,opt,name=auth_changes,json=authChanges,proto3" json:"auth_changes,omitempty"`                         // counts the changes through etcd's Auth service
+	KeepHistoryMs       *int64                 `protobuf:"varint,22,opt,name=keep_history_ms,json=keepHistoryMs,proto3,oneof" json:"keep_history_ms,omitempty"`           // see TenantLimits; absent for the default
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -5584,6 +5603,7 @@ func (x *TenantRecord) GetKeepHistoryMs() int64 {
 }
 
 // Removes a tenant that has no content.
+// Private: never on a stream.
 type RemoveTenantRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	TenantId      uint64                 `protobuf:"fixed64,1,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
@@ -5636,7 +5656,7 @@ func (x *RemoveTenantRecord) GetName() string {
 	return ""
 }
 
-// The time and the caller of a tenant's revision. It needs level 12, and a downgrade drops it.
+// The time and the caller of a tenant's revision.
 type TenantOrigin struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	TimeMs        int64                  `protobuf:"varint,1,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"` // by the leader's clock, Unix milliseconds
@@ -5705,9 +5725,10 @@ func (x *TenantOrigin) GetRevision() int64 {
 	return 0
 }
 
-// One revision of a tenant, or the end of one of its leases. From level 12, a large revision takes
+// One revision of a tenant, or the end of one of its leases. A large revision can take
 // several records. The first has the operations and opens the revision. The others have only
 // `tenant_id`, `revision`, `change_count` and `remaining`, and the last makes the revision visible.
+// Private: never on a stream.
 type TenantRevisionRecord struct {
 	state         protoimpl.MessageState            `protogen:"open.v1"`
 	TenantId      uint64                            `protobuf:"fixed64,1,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
@@ -5715,7 +5736,7 @@ type TenantRevisionRecord struct {
 	Operations    []*TenantRevisionRecord_Operation `protobuf:"bytes,3,rep,name=operations,proto3" json:"operations,omitempty"`                       // applied in order; a deletion proceeds in key order
 	EndedLease    int64                             `protobuf:"varint,4,opt,name=ended_lease,json=endedLease,proto3" json:"ended_lease,omitempty"`    // if not 0, this lease and its keys are removed
 	ChangeCount   int32                             `protobuf:"varint,5,opt,name=change_count,json=changeCount,proto3" json:"change_count,omitempty"` // the number of changed keys, which the replay checks
-	Remaining     int32                             `protobuf:"varint,6,opt,name=remaining,proto3" json:"remaining,omitempty"`                        // the changes that later records apply; needs level 12
+	Remaining     int32                             `protobuf:"varint,6,opt,name=remaining,proto3" json:"remaining,omitempty"`                        // the changes that later records apply
 	Origin        *TenantOrigin                     `protobuf:"bytes,7,opt,name=origin,proto3" json:"origin,omitempty"`                               // only in the first record of a revision with changes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5801,6 +5822,7 @@ func (x *TenantRevisionRecord) GetOrigin() *TenantOrigin {
 }
 
 // Grants a lease. Its deadline is soft state of the leader.
+// Private: never on a stream.
 type TenantLeaseRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	TenantId      uint64                 `protobuf:"fixed64,1,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"` // not set inside another message
@@ -5862,13 +5884,14 @@ func (x *TenantLeaseRecord) GetTtlSeconds() int64 {
 }
 
 // Raises the bounds of a tenant's history. See TenantRecord.
+// Private: never on a stream.
 type TenantCompactionRecord struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	TenantId  uint64                 `protobuf:"fixed64,1,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
 	Compacted int64                  `protobuf:"varint,2,opt,name=compacted,proto3" json:"compacted,omitempty"`
 	Trimmed   int64                  `protobuf:"varint,3,opt,name=trimmed,proto3" json:"trimmed,omitempty"`
 	// If not 0, only this many of the changes below `trimmed` are dropped, and later records drop
-	// the others. Needs level 12.
+	// the others.
 	MaxDrops      int32 `protobuf:"varint,4,opt,name=max_drops,json=maxDrops,proto3" json:"max_drops,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6035,15 +6058,15 @@ func (x *TenantKey) GetInHistory() bool {
 }
 
 // Loads content without a revision, for snapshots and imports.
+// Private: never on a stream.
 type TenantContentRecord struct {
-	state    protoimpl.MessageState        `protogen:"open.v1"`
-	TenantId uint64                        `protobuf:"fixed64,1,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
-	Leases   []*TenantLeaseRecord          `protobuf:"bytes,2,rep,name=leases,proto3" json:"leases,omitempty"`
-	Keys     []*TenantKey                  `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`
-	Changes  []*TenantContentRecord_Change `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"`
-	// These two need level 12.
-	Origins       []*TenantOrigin `protobuf:"bytes,5,rep,name=origins,proto3" json:"origins,omitempty"`
-	TrimmedTimeMs int64           `protobuf:"varint,6,opt,name=trimmed_time_ms,json=trimmedTimeMs,proto3" json:"trimmed_time_ms,omitempty"` // of the last revision whose origin was dropped; 0 changes nothing
+	state         protoimpl.MessageState        `protogen:"open.v1"`
+	TenantId      uint64                        `protobuf:"fixed64,1,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
+	Leases        []*TenantLeaseRecord          `protobuf:"bytes,2,rep,name=leases,proto3" json:"leases,omitempty"`
+	Keys          []*TenantKey                  `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`
+	Changes       []*TenantContentRecord_Change `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"`
+	Origins       []*TenantOrigin               `protobuf:"bytes,5,rep,name=origins,proto3" json:"origins,omitempty"`
+	TrimmedTimeMs int64                         `protobuf:"varint,6,opt,name=trimmed_time_ms,json=trimmedTimeMs,proto3" json:"trimmed_time_ms,omitempty"` // of the last revision whose origin was dropped; 0 changes nothing
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6121,6 +6144,7 @@ func (x *TenantContentRecord) GetTrimmedTimeMs() int64 {
 }
 
 // Removes part of the content of a tenant that does not serve: changes, then keys, then leases.
+// Private: never on a stream.
 type TenantPurgeRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	TenantId      uint64                 `protobuf:"fixed64,1,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
@@ -6174,12 +6198,13 @@ func (x *TenantPurgeRecord) GetCount() int32 {
 }
 
 // The URL at which a controller serves etcd's API. These records end with the last tenant.
+// Private: never on a stream.
 type EtcdMemberRecord struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	NodeId int32                  `protobuf:"varint,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	Url    string                 `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"` // empty if it no longer has the listener
 	// The member adds this to the number of each tenant's own port. It is present only while a tenant
-	// has such a port, which needs level 12, and cannot change during that time.
+	// has such a port, and cannot change during that time.
 	PortOffset    *int32 `protobuf:"varint,3,opt,name=port_offset,json=portOffset,proto3,oneof" json:"port_offset,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6807,7 +6832,7 @@ type BalanceRecord_Move struct {
 	ThrottledOffset   int64   `protobuf:"varint,8,opt,name=throttled_offset,json=throttledOffset,proto3" json:"throttled_offset,omitempty"` // the move starts when its brokers have applied the log up to here
 	Cancelled         bool    `protobuf:"varint,9,opt,name=cancelled,proto3" json:"cancelled,omitempty"`
 	Heals             bool    `protobuf:"varint,10,opt,name=heals,proto3" json:"heals,omitempty"` // it replaces replicas on lost brokers
-	// From level 8, these are set for a reassignment that an operator has requested with a throttle.
+	// These are set for a reassignment that an operator has requested with a throttle.
 	RequestedRate int64 `protobuf:"varint,11,opt,name=requested_rate,json=requestedRate,proto3" json:"requested_rate,omitempty"`
 	Started       bool  `protobuf:"varint,12,opt,name=started,proto3" json:"started,omitempty"` // so that it does not start again after the operator has cancelled it
 	unknownFields protoimpl.UnknownFields
@@ -6934,9 +6959,9 @@ type TenantBinding_Password struct {
 	Salt       []byte                 `protobuf:"bytes,1,opt,name=salt,proto3" json:"salt,omitempty"`                            // 8 to 255 bytes
 	Iterations int32                  `protobuf:"varint,2,opt,name=iterations,proto3" json:"iterations,omitempty"`               // 4,096 to 16,384
 	StoredKey  []byte                 `protobuf:"bytes,3,opt,name=stored_key,json=storedKey,proto3" json:"stored_key,omitempty"` // 32 bytes
-	Bcrypt     []byte                 `protobuf:"bytes,4,opt,name=bcrypt,proto3" json:"bcrypt,omitempty"`                        // a hash from etcd, in place of the fields above; level 12
+	Bcrypt     []byte                 `protobuf:"bytes,4,opt,name=bcrypt,proto3" json:"bcrypt,omitempty"`                        // a hash from etcd, in place of the fields above
 	// If not 0, the streams that were opened under the password with this version continue. It is
-	// set by etcd's Auth service, and needs level 12.
+	// set by etcd's Auth service.
 	FirstVersion  uint64 `protobuf:"fixed64,5,opt,name=first_version,json=firstVersion,proto3" json:"first_version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -31,10 +31,9 @@ const (
 //
 // Manages client sessions and locks, as described in docs/development/sessions-and-locks.md. A
 // session lasts while it is renewed. The commit that ends it deletes its entries
-// (PutEntryRequest.session_id), its locks and its place in a lock queue. Needs metadata.version 5,
-// else UNSUPPORTED_VERSION. An ended or unknown session gives NOT_FOUND / SESSION_EXPIRED. With
-// authorization on, any principal other than the one that opened a session needs ALTER on the
-// cluster to use it.
+// (PutEntryRequest.session_id), its locks and its place in a lock queue. An ended or unknown
+// session gives NOT_FOUND / SESSION_EXPIRED. With authorization on, any principal other than the
+// one that opened a session needs ALTER on the cluster to use it.
 type SessionServiceClient interface {
 	// Opens a session. More than 100,000 sessions, or 10,000 per principal, gives LIMIT_EXCEEDED.
 	OpenSession(ctx context.Context, in *OpenSessionRequest, opts ...grpc.CallOption) (*OpenSessionResponse, error)
@@ -117,10 +116,9 @@ func (c *sessionServiceClient) AcquireLock(ctx context.Context, in *AcquireLockR
 //
 // Manages client sessions and locks, as described in docs/development/sessions-and-locks.md. A
 // session lasts while it is renewed. The commit that ends it deletes its entries
-// (PutEntryRequest.session_id), its locks and its place in a lock queue. Needs metadata.version 5,
-// else UNSUPPORTED_VERSION. An ended or unknown session gives NOT_FOUND / SESSION_EXPIRED. With
-// authorization on, any principal other than the one that opened a session needs ALTER on the
-// cluster to use it.
+// (PutEntryRequest.session_id), its locks and its place in a lock queue. An ended or unknown
+// session gives NOT_FOUND / SESSION_EXPIRED. With authorization on, any principal other than the
+// one that opened a session needs ALTER on the cluster to use it.
 type SessionServiceServer interface {
 	// Opens a session. More than 100,000 sessions, or 10,000 per principal, gives LIMIT_EXCEEDED.
 	OpenSession(context.Context, *OpenSessionRequest) (*OpenSessionResponse, error)

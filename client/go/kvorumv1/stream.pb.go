@@ -269,7 +269,7 @@ type SubscribeFilter struct {
 	// that belong to no topic are not affected.
 	TopicNames    []string `protobuf:"bytes,2,rep,name=topic_names,json=topicNames,proto3" json:"topic_names,omitempty"`          // at most 1,000, of up to 249 bytes
 	TopicPrefixes []string `protobuf:"bytes,3,rep,name=topic_prefixes,json=topicPrefixes,proto3" json:"topic_prefixes,omitempty"` // at most 100, of up to 249 bytes
-	TopicIds      []string `protobuf:"bytes,4,rep,name=topic_ids,json=topicIds,proto3" json:"topic_ids,omitempty"`                // at most 1,000
+	TopicIds      []string `protobuf:"bytes,4,rep,name=topic_ids,json=topicIds,proto3" json:"topic_ids,omitempty"`                // at most 1,000, as in TopicRef
 	// Selects only the topics, partitions and topic configs with a replica on `broker_id`. Replicas
 	// are compared before and after each commit. An entity that enters the scope is sent in full, and
 	// one that leaves is listed in Commit.left_scope.

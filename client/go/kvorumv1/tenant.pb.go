@@ -188,7 +188,7 @@ type TenantLimits struct {
 	MaxHistoryBytes int64                  `protobuf:"varint,2,opt,name=max_history_bytes,json=maxHistoryBytes,proto3" json:"max_history_bytes,omitempty"` // by default as much as `max_bytes`
 	MaxLeases       int64                  `protobuf:"varint,3,opt,name=max_leases,json=maxLeases,proto3" json:"max_leases,omitempty"`                     // 100,000 by default
 	// The leader keeps compacted revisions of this age for the operator, while the history has room.
-	// It is an hour by default, and 0 keeps none. It needs metadata.version 12.
+	// It is an hour by default, and 0 keeps none.
 	KeepHistoryMs *int64 `protobuf:"varint,4,opt,name=keep_history_ms,json=keepHistoryMs,proto3,oneof" json:"keep_history_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -252,8 +252,7 @@ func (x *TenantLimits) GetKeepHistoryMs() int64 {
 	return 0
 }
 
-// How clients reach a tenant. An unset field leaves its setting unchanged. All but the shared port
-// need metadata.version 12.
+// How clients reach a tenant. An unset field leaves its setting unchanged.
 type TenantPort struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A number in the range of etcd-tenant-ports, "main" for the whole port of etcd-listener, or
@@ -2359,7 +2358,7 @@ type ListTenantChangesResponse_Change struct {
 	Key           []byte                                `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	Kind          ListTenantChangesResponse_Change_Kind `protobuf:"varint,3,opt,name=kind,proto3,enum=kvorum.v1.ListTenantChangesResponse_Change_Kind" json:"kind,omitempty"`
 	Lease         int64                                 `protobuf:"varint,4,opt,name=lease,proto3" json:"lease,omitempty"`  // of the written or the deleted version
-	Origin        *TenantOrigin                         `protobuf:"bytes,5,opt,name=origin,proto3" json:"origin,omitempty"` // absent for a revision from below metadata.version 12
+	Origin        *TenantOrigin                         `protobuf:"bytes,5,opt,name=origin,proto3" json:"origin,omitempty"` // absent for a revision that predates origins
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -33,8 +33,7 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // Manages tenants. A tenant is a private etcd, which its principals reach on the etcd listener. It
-// needs metadata.version 11, and a cluster without Kafka. A call for an unknown tenant fails with
-// RESOURCE_NOT_FOUND.
+// needs a cluster without Kafka. A call for an unknown tenant fails with RESOURCE_NOT_FOUND.
 type TenantServiceClient interface {
 	// Fails with DUPLICATE_RESOURCE if the name or the port is taken, or the principal has another
 	// tenant.
@@ -150,8 +149,7 @@ func (c *tenantServiceClient) UndoTenant(ctx context.Context, in *UndoTenantRequ
 // for forward compatibility.
 //
 // Manages tenants. A tenant is a private etcd, which its principals reach on the etcd listener. It
-// needs metadata.version 11, and a cluster without Kafka. A call for an unknown tenant fails with
-// RESOURCE_NOT_FOUND.
+// needs a cluster without Kafka. A call for an unknown tenant fails with RESOURCE_NOT_FOUND.
 type TenantServiceServer interface {
 	// Fails with DUPLICATE_RESOURCE if the name or the port is taken, or the principal has another
 	// tenant.

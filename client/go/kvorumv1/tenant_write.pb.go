@@ -34,9 +34,9 @@ const (
 	TenantError_TENANT_ERROR_NO_SPACE               TenantError = 8
 	TenantError_TENANT_ERROR_TOO_LARGE              TenantError = 9
 	TenantError_TENANT_ERROR_DUPLICATE_KEY          TenantError = 10
-	TenantError_TENANT_ERROR_TOO_MANY_CHANGES       TenantError = 11
+	TenantError_TENANT_ERROR_TOO_MANY_CHANGES       TenantError = 11 // no longer sent
 	TenantError_TENANT_ERROR_TOO_MANY_COMPARED_KEYS TenantError = 12
-	TenantError_TENANT_ERROR_LEASE_FULL             TenantError = 13
+	TenantError_TENANT_ERROR_LEASE_FULL             TenantError = 13 // no longer sent
 	TenantError_TENANT_ERROR_TOO_MANY_LEASES        TenantError = 14
 	TenantError_TENANT_ERROR_STALE_LOGIN            TenantError = 15
 	TenantError_TENANT_ERROR_SHARED_PORT            TenantError = 16

@@ -132,14 +132,13 @@ type NewTopic struct {
 	ReplicationFactor int32                `protobuf:"varint,3,opt,name=replication_factor,json=replicationFactor,proto3" json:"replication_factor,omitempty"`
 	Assignments       []*ReplicaAssignment `protobuf:"bytes,4,rep,name=assignments,proto3" json:"assignments,omitempty"`
 	Configs           []*TopicConfig       `protobuf:"bytes,5,rep,name=configs,proto3" json:"configs,omitempty"` // set with the topic; INVALID_CONFIG refuses it
-	// While the ISR is smaller than this, replicas that leave it stay eligible to lead (KIP-966). 0
-	// or 1 uses the cluster-wide config min.insync.replicas. The topic's own config of that name
-	// overrides both.
+	// Sets the topic's config min.insync.replicas, unless `configs` has it. With 0 or 1, the topic
+	// follows the cluster-wide config.
 	MinInsyncReplicas int32 `protobuf:"varint,6,opt,name=min_insync_replicas,json=minInsyncReplicas,proto3" json:"min_insync_replicas,omitempty"`
 	// At most one broker at a time owns each partition, through BrokerService.ClaimPartitions. The
 	// topic holds no data, so a partition's replicas are its owner and the target of a move, which the
 	// controller chooses. Without either, its replica is the placeholder 2147483647.
-	// The number of partitions is fixed. Needs metadata.version 8 and a cluster without Kafka.
+	// The number of partitions is fixed. Needs a cluster without Kafka.
 	Exclusive     bool `protobuf:"varint,7,opt,name=exclusive,proto3" json:"exclusive,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -332,8 +331,7 @@ func (x *PlacementExplanation) GetBrokers() []*PlacementExplanation_BrokerVerdic
 type CreateTopicsRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// 1 to 1,000 topics with at most 10,000 partitions in total. Below metadata.version 4, topics and
-	// their configs also count towards that limit.
+	// 1 to 1,000 topics with at most 10,000 partitions in total.
 	Topics        []*NewTopic   `protobuf:"bytes,2,rep,name=topics,proto3" json:"topics,omitempty"`
 	AllOrNothing  bool          `protobuf:"varint,3,opt,name=all_or_nothing,json=allOrNothing,proto3" json:"all_or_nothing,omitempty"`
 	Options       *WriteOptions `protobuf:"bytes,4,opt,name=options,proto3" json:"options,omitempty"`
@@ -459,6 +457,8 @@ func (x *CreateTopicsResponse) GetResults() []*CreateTopicsResponse_Result {
 	return nil
 }
 
+// Records carry a topic id as 16 bytes, and responses as a UUID of 36 characters. Every textual
+// topic id in a request takes that UUID, or the bytes in base64, as JSON shows them.
 type TopicRef struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Ref:
@@ -2539,7 +2539,7 @@ func (x *CreatePartitionsResponse_Result) GetExplanation() *PlacementExplanation
 
 type AlterPartitionRequest_Item struct {
 	state               protoimpl.MessageState `protogen:"open.v1"`
-	TopicId             string                 `protobuf:"bytes,1,opt,name=topic_id,json=topicId,proto3" json:"topic_id,omitempty"`
+	TopicId             string                 `protobuf:"bytes,1,opt,name=topic_id,json=topicId,proto3" json:"topic_id,omitempty"` // a UUID, or the record's bytes in base64
 	PartitionIndex      int32                  `protobuf:"varint,2,opt,name=partition_index,json=partitionIndex,proto3" json:"partition_index,omitempty"`
 	LeaderEpoch         int32                  `protobuf:"varint,3,opt,name=leader_epoch,json=leaderEpoch,proto3" json:"leader_epoch,omitempty"`
 	PartitionEpoch      int32                  `protobuf:"varint,4,opt,name=partition_epoch,json=partitionEpoch,proto3" json:"partition_epoch,omitempty"`

@@ -48,7 +48,7 @@ type TopicServiceClient interface {
 	ElectLeaders(ctx context.Context, in *ElectLeadersRequest, opts ...grpc.CallOption) (*ElectLeadersResponse, error)
 	// Starts, replaces or cancels reassignments. A reassignment completes automatically and removes
 	// the old replicas when the leader reports the new replicas in sync (AlterPartition). If it
-	// lowers the replication factor, or below metadata level 7, all target replicas must be in sync.
+	// lowers the replication factor, all target replicas must be in sync.
 	AlterPartitionReassignments(ctx context.Context, in *AlterPartitionReassignmentsRequest, opts ...grpc.CallOption) (*AlterPartitionReassignmentsResponse, error)
 	ListPartitionReassignments(ctx context.Context, in *ListPartitionReassignmentsRequest, opts ...grpc.CallOption) (*ListPartitionReassignmentsResponse, error)
 	// Returns the partitions that match all filters, ordered by topic id and index.
@@ -181,7 +181,7 @@ type TopicServiceServer interface {
 	ElectLeaders(context.Context, *ElectLeadersRequest) (*ElectLeadersResponse, error)
 	// Starts, replaces or cancels reassignments. A reassignment completes automatically and removes
 	// the old replicas when the leader reports the new replicas in sync (AlterPartition). If it
-	// lowers the replication factor, or below metadata level 7, all target replicas must be in sync.
+	// lowers the replication factor, all target replicas must be in sync.
 	AlterPartitionReassignments(context.Context, *AlterPartitionReassignmentsRequest) (*AlterPartitionReassignmentsResponse, error)
 	ListPartitionReassignments(context.Context, *ListPartitionReassignmentsRequest) (*ListPartitionReassignmentsResponse, error)
 	// Returns the partitions that match all filters, ordered by topic id and index.
