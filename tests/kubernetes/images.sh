@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # Builds the images that run.py needs with Podman, and prints their names.
-# Usage: images.sh BIN_DIR RELEASE_TREE RELEASE_BIN_DIR    the last two hold the sources and programs of f7fd6d8
-# Both may be empty unless the scenario `adoption` runs. KVORUM_BUILD_FLAGS passes flags to `podman build`.
+# Usage: images.sh BIN_DIR
+# KVORUM_BUILD_FLAGS passes flags to `podman build`.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
-if (($# != 3)); then
+if (($# != 1)); then
     sed -n '2,4s/^# //p' "$0" >&2
     exit 2
 fi
@@ -24,10 +24,9 @@ build_kafka() {
 
 {
     "$root/deploy/image.sh" "$1" localhost/kvorum:test --tag localhost/kvorum:next
-    [[ -z $2 ]] || "$2/deploy/image.sh" "$3" localhost/kvorum:released
     podman build "${flags[@]}" --tag localhost/visits:test --file "$root/deploy/example-service/Dockerfile" "$root"
     build_kafka
     podman build "${flags[@]}" --tag localhost/kafka-with-kvorum:test --build-arg BASE_IMAGE=localhost/kafka:test \
         --build-arg KVORUM_IMAGE=localhost/kvorum:test "$root/deploy/layer"
 } >&2
-printf '%s\n' localhost/kvorum:{test,next} ${2:+localhost/kvorum:released} localhost/{visits,kafka,kafka-with-kvorum}:test
+printf '%s\n' localhost/kvorum:{test,next} localhost/{visits,kafka,kafka-with-kvorum}:test

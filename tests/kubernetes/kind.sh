@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Runs run.py on a new kind cluster with cert-manager, and deletes the cluster afterwards.
-# Usage: kind.sh BIN_DIR RELEASE_TREE RELEASE_BIN_DIR [SCENARIO ...]    see images.sh
+# Usage: kind.sh BIN_DIR [SCENARIO ...]
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
-if (($# < 3)); then
+if (($# < 1)); then
     sed -n '2,3s/^# //p' "$0" >&2
     exit 2
 fi
@@ -11,7 +11,7 @@ if ! hash kind podman helm kubectl; then
     echo "skipped: tests/kubernetes/README.md lists the tools that these tests need"
     exit 77
 fi
-images=$("$here/images.sh" "${@:1:3}")
+images=$("$here/images.sh" "$1")
 work=$(mktemp -d)
 export KUBECONFIG=$work/kubeconfig KIND_CLUSTER_NAME=kvorum-test-$$
 trap 'kind delete cluster; rm -rf "$work"' EXIT
@@ -29,4 +29,4 @@ for image in $images; do
 done
 helm install cert-manager oci://quay.io/jetstack/charts/cert-manager --version v1.21.3 --namespace cert-manager \
     --create-namespace --set crds.enabled=true --wait
-"$here/run.py" "$KUBECONFIG" "$1" "${@:4}"
+"$here/run.py" "$KUBECONFIG" "$1" "${@:2}"

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # Builds an earlier release once for all checkouts, in ~/.cache/kvorum/releases, and links build/releases/COMMIT to it.
 # Its programs are in build/release/bin there. They are not optimized, because that compiles much faster.
-# Usage: build_release.sh COMMIT [--optimized]     with the flag, the link is build/releases/COMMIT-optimized
+# Usage: build_release.sh COMMIT
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-if (($# == 0)) || [[ ${2---optimized} != --optimized ]]; then
+if (($# != 1)); then
     sed -n '2,4s/^# //p' tests/tools/build_release.sh >&2
     exit 2
 fi
@@ -12,10 +12,9 @@ if ! commit=$(git rev-parse --quiet --verify "$1^{commit}"); then
     echo "build_release.sh: this clone lacks the commit $1. If it is shallow, run: git fetch --unshallow" >&2
     exit 1
 fi
-variant=${2:+-optimized}
-tree=${XDG_CACHE_HOME:-$HOME/.cache}/kvorum/releases/$commit$variant
+tree=${XDG_CACHE_HOME:-$HOME/.cache}/kvorum/releases/$commit
 mkdir -p "${tree%/*}" build/releases
-ln -sfn "$tree" "build/releases/$1$variant"
+ln -sfn "$tree" "build/releases/$1"
 
 exec 9>"$tree.lock"
 flock 9
@@ -28,9 +27,7 @@ cd "$tree"
 deploy/install-deps.sh # it can need a library that was dropped since
 [[ ! -e complete ]] || exit 0
 
-preset=quick
-[[ -z $variant ]] || preset=release
-KVORUM_WERROR=OFF KVORUM_OPTIMIZE_CORE=OFF cmake --preset "$preset" -B build/release >/dev/null
+KVORUM_WERROR=OFF KVORUM_OPTIMIZE_CORE=OFF cmake --preset quick -B build/release >/dev/null
 cmake --build build/release --target kvorumd kvorumctl demo_broker node_driver
-[[ -n $variant ]] || client/java/build.sh
+client/java/build.sh
 touch complete

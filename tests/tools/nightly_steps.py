@@ -86,8 +86,6 @@ OLD_TREE = f"build/releases/{PREVIOUS_RELEASE}"
 OLD_BIN = f"{OLD_TREE}/build/release/bin"
 OLD = Build("previous-release", f"tests/tools/build_release.sh {PREVIOUS_RELEASE}", (TOOLS,),
             files(OLD_BIN, "kvorumd kvorumctl demo_broker node_driver"))
-OLD_OPTIMIZED = Build("previous-release-optimized", f"tests/tools/build_release.sh {PREVIOUS_RELEASE} --optimized",
-                      (TOOLS,))
 
 # The environment is named after its first package.
 ETCD_USERS = f"""{PHASES}
@@ -144,14 +142,12 @@ def pulsar(name: str, programs: Programs) -> Check:
 
 
 def kubernetes(name: str, programs: Programs, scenario: str = "") -> Check:
-    """Runs one scenario that needs no image of the previous release, or else all scenarios."""
-    old = "'' ''" if scenario else f"{OLD_TREE}-optimized{{,/build/release/bin}}"
     return script_check(name, programs, f"""
         if [[ -n ${{KVORUM_TEST_KUBECONFIG-}} ]]; then
             tests/kubernetes/run.py "$KVORUM_TEST_KUBECONFIG" {programs.bin} {scenario}
         else
-            tests/kubernetes/kind.sh {programs.bin} {old} {scenario}
-        fi""", () if scenario else (OLD_OPTIMIZED,))
+            tests/kubernetes/kind.sh {programs.bin} {scenario}
+        fi""")
 
 
 def process_check(name: str, script: str, needs: tuple[Build, ...] = ()) -> Check:
