@@ -53,6 +53,10 @@ class ChartJobsTest(unittest.TestCase):
         address = self.cluster.listeners["etcd"][1]
         return "token" in call_etcd(address, "auth/authenticate", name=name, password=password)
 
+    def bindings(self) -> dict[str, Any]:
+        return {each["principal"].removeprefix("User:"): each
+                for each in self.cluster.ctl("tenant", "describe", "shop")["bindings"]}
+
     def test_an_installation_and_an_upgrade_apply_the_tenants(self) -> None:
         user = {"name": "shop", "passwordSecret": {"name": "{{ .Release.Name }}-etcd"}}
         self.run_jobs({"users": [user]}, {"password": "first sesame"})
@@ -71,8 +75,7 @@ class ChartJobsTest(unittest.TestCase):
 
     def test_the_values_are_the_whole_truth_for_their_users_only(self) -> None:
         def bound() -> dict[str, tuple[bool, bool]]:
-            return {each["principal"].removeprefix("User:"): (each["read_only"], each["has_password"])
-                    for each in self.cluster.ctl("tenant", "describe", "shop")["bindings"]}
+            return {name: (each["read_only"], each["has_password"]) for name, each in self.bindings().items()}
 
         secret = {"name": "prod-etcd"}
         self.run_jobs({"users": [{"name": "stays", "readOnly": True, "passwordSecret": secret}, {"name": "stays ?"}]},
@@ -97,6 +100,64 @@ class ChartJobsTest(unittest.TestCase):
         self.assertEqual({each["principal"]: each["roles"]
                           for each in self.cluster.ctl("tenant", "describe", "shop")["bindings"]},
                          {"User:manager": ["root"], "User:root": ["root"]})
+
+    def test_authentication_stays_enabled_for_a_root_from_the_values(self) -> None:
+        root = {"name": "root", "root": True, "passwordSecret": {"name": "prod-etcd"}}
+        tenant = {"port": "main", "keepAnonymous": True, "users": [{"name": "ANONYMOUS"}, root]}
+        self.run_jobs(tenant, {"password": "sesame"})
+        wait_for(lambda: self.can_log_in("root", "sesame"), "root can log in")
+        address = self.cluster.listeners["etcd"][1]
+        token = call_etcd(address, "auth/authenticate", name="root", password="sesame")["token"]
+        self.assertIn("header", call_etcd(address, "auth/enable", token))
+        users = [{"name": "ANONYMOUS", "readOnly": True}, root]
+        self.run_jobs(tenant | {"maxLeases": 7, "users": users}, {"password": "rotated"}, ["--is-upgrade"])
+        wait_for(lambda: self.can_log_in("root", "rotated"), "the new password works")
+        self.assertNotIn("header", call_etcd(address, "kv/range", key=b"key"))
+
+    def test_only_a_changed_value_or_secret_replaces_an_operators_change(self) -> None:
+        def run(password: str, **options: bool) -> None:
+            users = [{"name": name, "passwordSecret": {"name": "prod-etcd"}, **options} for name in ("gone", "reset")]
+            self.run_jobs({"maxLeases": 7 + len(options), "users": users}, {"password": password})
+
+        run("leaked")
+        self.cluster.ctl("tenant", "unbind", "shop", "--principal=User:gone")
+        self.cluster.ctl("tenant", "bind", "shop", "--principal=User:reset", "--password-file=-", stdin="emergency")
+        self.cluster.ctl("tenant", "alter", "shop", "--max-bytes=1GiB")
+        before = self.cluster.high_watermark()
+        run("leaked")
+        self.assertEqual(self.cluster.high_watermark(), before)
+        run("leaked", readOnly=True)
+        self.assertEqual({name: each["read_only"] for name, each in self.bindings().items()}, {"reset": True})
+        self.assertTrue(self.can_log_in("reset", "emergency"))
+        limits = self.cluster.ctl("tenant", "describe", "shop")["limits"]
+        self.assertEqual((int(limits["max_bytes"]), int(limits["max_leases"])), (1 << 30, 8))
+
+        run("rotated", readOnly=True)
+        wait_for(lambda: self.can_log_in("gone", "rotated") and self.can_log_in("reset", "rotated"), "both log in")
+        self.assertTrue(self.bindings()["gone"]["read_only"])
+        record = self.cluster.ctl_text("entry", "get", "applied/shop User:gone", "--namespace=kvorum-chart", "--raw")
+        self.assertNotIn("rotated", record)
+
+    def test_a_deleted_tenant_returns_only_when_it_is_added_again(self) -> None:
+        tenant = {"users": [{"name": "ANONYMOUS"}]}
+        self.run_jobs(tenant, {})
+        self.cluster.ctl("tenant", "delete", "shop", "--yes")
+        self.run_jobs({"maxLeases": 7, "users": [{"name": "ANONYMOUS"}, {"name": "added"}]}, {})
+        self.assertEqual(self.cluster.ctl("tenant", "list")["tenants"], [])
+        self.run_jobs(None, {})
+        self.run_jobs(tenant, {})
+        self.assertEqual(list(self.bindings()), ["ANONYMOUS"])
+
+    def test_the_users_of_the_released_chart_are_adopted_as_they_are(self) -> None:
+        self.cluster.init()
+        self.cluster.ctl("tenant", "create", "shop", "--principal=User:stays")
+        self.cluster.ctl("tenant", "bind", "shop", "--principal=User:removed")
+        self.cluster.ctl("entry", "put", "users", "shop User:stays\nshop User:removed\nshop User:unbound",
+                         "--namespace=kvorum-chart")
+        users = [{"name": name, "passwordSecret": {"name": "prod-etcd"}} for name in ("stays", "unbound", "added")]
+        self.run_jobs({"users": users}, {"password": "sesame"}, ["--is-upgrade"])
+        self.assertEqual({name: each["has_password"] for name, each in self.bindings().items()},
+                         {"stays": True, "added": True})
 
     def test_the_port_of_the_metrics_has_a_web_ui_only_on_request(self) -> None:
         for node, settings in enumerate(({}, {"http-page": True}), start=1):

@@ -226,11 +226,10 @@ class ChartTest(unittest.TestCase):
         self.assertNotIn("kvorum-init", names(render({"etcd": {"enabled": True}}), "Job"))
         self.assertEqual(names(render({**ETCD, "initialize": True, "replicas": 0}), "Job"), [])
 
-    def test_the_tenants_job_is_renamed_exactly_if_its_pod_changes(self) -> None:
-        [first] = names(render(ETCD), "Job")
-        self.assertEqual(names(render({**ETCD, "replicas": 5}, CHART, "kvorum", "--is-upgrade"), "Job"), [first])
-        for change in ({"image": {"tag": "next"}}, {"etcd": {"enabled": True, "tenants": {"app": {"users": []}}}}):
-            self.assertNotEqual(names(render(ETCD | change), "Job"), [first])
+    def test_the_tenants_job_follows_the_revision_and_is_replaced_by_argo_cd(self) -> None:
+        [job] = [each["metadata"] for each in render(ETCD, CHART, "kvorum", "--no-hooks") if each["kind"] == "Job"]
+        self.assertEqual(job["name"], "kvorum-tenants-1")
+        self.assertEqual(job["annotations"], {"argocd.argoproj.io/sync-options": "Force=true,Replace=true"})
 
     def test_the_job_of_the_most_tenants_can_be_executed(self) -> None:
         tenants = {f"tenant-{number}": {"users": [{"name": f"user-{number}", "passwordSecret": {"name": "own"}}]}

@@ -69,10 +69,12 @@ spec:
 {{- end }}
 {{- $spec := include "kvorum.jobSpec" (list . (print (include "kvorum.name" .) ":7400") $arguments $passwords) }}
 ---
-# The name follows the content, because a Job's pod is immutable.
+# A Job runs once, so each revision of the release has its own. Argo CD always renders revision 1, and replaces the Job.
 apiVersion: batch/v1
 kind: Job
-{{ include "kvorum.metadata" (list . (printf "-tenants-%s" (sha256sum $spec | trunc 8)) (dict "app.kubernetes.io/component" "tenants")) }}
+{{ include "kvorum.metadata" (list . (printf "-tenants-%d" .Release.Revision) (dict "app.kubernetes.io/component" "tenants")) }}
+  annotations:
+    argocd.argoproj.io/sync-options: Force=true,Replace=true
 spec:
   {{- $spec | nindent 2 }}
 {{- end }}
