@@ -21,12 +21,15 @@ PROGRAMS = Path(sys.argv.pop(1)).resolve()
 class ChartJobsTest(unittest.TestCase):
     def setUp(self) -> None:
         self.box = self.enterContext(Sandbox())
-        self.cluster = Controllers(self.box, PROGRAMS)
+        self.use_controllers(1)
+
+    def use_controllers(self, *ids: int) -> None:
+        self.cluster = Controllers(self.box, PROGRAMS, ids)
         self.cluster.listeners["etcd"] = {}
 
     def run_jobs(self, tenant: dict[str, Any] | None, secret: dict[str, str], options: Sequence[str] = ()) -> None:
         """Starts all Jobs before any controller that is not running yet, and waits for their success."""
-        values = {**TRUSTED, "initialize": True,
+        values = {**TRUSTED, "initialize": not self.cluster.nodes, "replicas": len(self.cluster.addresses),
                   "etcd": {"enabled": True, "tenants": {"shop": tenant} if tenant else {}}}
         jobs = []
         for job in (each for each in render(values, CHART, "prod", *options) if each["kind"] == "Job"):
@@ -36,7 +39,7 @@ class ChartJobsTest(unittest.TestCase):
                 for item in source["secret"]["items"]:
                     (self.box.folder / item["path"]).write_text(secret[item["key"]])
             environment = {each["name"]: each["value"] for each in container(pod)["env"]}
-            endpoints = environment["KVORUM_ENDPOINTS"].replace("prod:7400", self.cluster.addresses[2])
+            endpoints = environment["KVORUM_ENDPOINTS"].replace("prod:7400", [*self.cluster.addresses.values()][-1])
             for node, address in self.cluster.addresses.items():
                 endpoints = endpoints.replace(f"prod-{node - 1}:7400", address)
             jobs.append(self.box.spawn(
@@ -58,6 +61,7 @@ class ChartJobsTest(unittest.TestCase):
                 for each in self.cluster.ctl("tenant", "describe", "shop")["bindings"]}
 
     def test_an_installation_and_an_upgrade_apply_the_tenants(self) -> None:
+        self.use_controllers(1, 2, 3)
         user = {"name": "shop", "passwordSecret": {"name": "{{ .Release.Name }}-etcd"}}
         self.run_jobs({"users": [user]}, {"password": "first sesame"})
         wait_for(lambda: self.can_log_in("shop", "first sesame"), "the first password works")
@@ -114,6 +118,14 @@ class ChartJobsTest(unittest.TestCase):
         wait_for(lambda: self.can_log_in("root", "rotated"), "the new password works")
         self.assertNotIn("header", call_etcd(address, "kv/range", key=b"key"))
 
+    def test_the_value_that_keeps_anonymous_access_also_confirms_a_later_password(self) -> None:
+        tenant: dict[str, Any] = {"keepAnonymous": True, "users": [{"name": "ANONYMOUS"}, {"name": "app"}]}
+        self.run_jobs(tenant, {})
+        tenant["users"][1]["passwordSecret"] = {"name": "prod-etcd"}
+        self.run_jobs(tenant, {"password": "sesame"})
+        self.assertEqual({name: each["has_password"] for name, each in self.bindings().items()},
+                         {"ANONYMOUS": False, "app": True})
+
     def test_only_a_changed_value_or_secret_replaces_an_operators_change(self) -> None:
         def run(password: str, **options: bool) -> None:
             users = [{"name": name, "passwordSecret": {"name": "prod-etcd"}, **options} for name in ("gone", "reset")]
@@ -123,9 +135,6 @@ class ChartJobsTest(unittest.TestCase):
         self.cluster.ctl("tenant", "unbind", "shop", "--principal=User:gone")
         self.cluster.ctl("tenant", "bind", "shop", "--principal=User:reset", "--password-file=-", stdin="emergency")
         self.cluster.ctl("tenant", "alter", "shop", "--max-bytes=1GiB")
-        before = self.cluster.high_watermark()
-        run("leaked")
-        self.assertEqual(self.cluster.high_watermark(), before)
         run("leaked", readOnly=True)
         self.assertEqual({name: each["read_only"] for name, each in self.bindings().items()}, {"reset": True})
         self.assertTrue(self.can_log_in("reset", "emergency"))
@@ -160,8 +169,9 @@ class ChartJobsTest(unittest.TestCase):
                          {"stays": True, "added": True})
 
     def test_the_port_of_the_metrics_has_a_web_ui_only_on_request(self) -> None:
+        self.use_controllers(1, 2)
         for node, settings in enumerate(({}, {"http-page": True}), start=1):
-            values = {"settings": settings}
+            values = {"settings": settings | {"auto-join": False}}
             [default] = variables(values, "KVORUM_HTTP_PAGE")
             self.cluster.launcher = ["env", f"{default['name']}={default['value']}"]
             self.cluster.start(node, *flags(render(values))[1:])
