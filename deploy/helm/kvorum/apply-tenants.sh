@@ -59,6 +59,8 @@ apply_user() {
         fi
         changed=$3
     fi
+    # This flag confirms a change, so every change needs it.
+    case $3 in *--allow-anonymous) changed="${changed% --allow-anonymous} --allow-anonymous" ;; esac
     kvorumctl tenant bind "$1" --principal="$2" $changed
 }
 

@@ -62,8 +62,9 @@ spec:
 {{- $item := dict "key" (.key | default "password") "path" $file }}
 {{- $passwords = append $passwords (dict "secret" (dict "name" (tpl .name $) "items" (list $item))) }}
 {{- else }}
-{{- $access = print $access " --no-password" }}
+{{- $access = print $access " --no-password" (eq .name "ANONYMOUS" | ternary "" " --certificate") }}
 {{- end }}
+{{- if $tenant.keepAnonymous }}{{ $access = print $access " --allow-anonymous" }}{{ end }}
 {{- $arguments = concat $arguments (list (print $name " User:" .name) $access) }}
 {{- end }}
 {{- end }}
