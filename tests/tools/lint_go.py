@@ -6,9 +6,10 @@ from typing import Iterator
 
 ROOT = Path(__file__).resolve().parents[2]
 CLIENT = ROOT / "client/go"
-# With the flags of tests/go/build.sh, Go reuses the packages that the tests have compiled.
 TOOL_FLAGS = "-buildvcs=false -trimpath"
-CODE_FLAGS = f"{TOOL_FLAGS} -race"
+# With the settings of tests/go/build.sh and tests/etcd/build.sh, Go reuses the packages that the tests have compiled.
+CLIENT_SETTINGS = {"GOFLAGS": f"{TOOL_FLAGS} -race"}
+OTHER_SETTINGS = {"CGO_ENABLED": "0"}
 
 
 def problems(folder: Path, *command: str | Path, **variables: str) -> Iterator[str]:
@@ -34,5 +35,6 @@ def check(files: list[Path], scratch: Path) -> Iterator[str]:
     for module, code in sorted(set(map(unit_of, files))):
         if (module, code) == (CLIENT, "./..."):
             yield from problems(module, "./generate.sh", "--check")
+        settings = CLIENT_SETTINGS if module == CLIENT else OTHER_SETTINGS
         for command in (["go", "build", "-o", os.devnull], ["go", "vet"], [str(scratch / "staticcheck")]):
-            yield from problems(module, *command, code, GOFLAGS=CODE_FLAGS)
+            yield from problems(module, *command, code, **settings)
