@@ -15,7 +15,8 @@ from programs import Controller, released_data
 
 # These fields hold ages, remaining times, the position of a read, or values that can grow between releases.
 VOLATILE = {"last_heartbeat_age_ms", "expires_in", "header", "position", "max_level", "supported_max_level",
-            "max_supported_level", "min_supported_level"}
+            "max_supported_level", "min_supported_level",
+            "oldest_revision", "oldest_time_ms"}  # the leader trims compacted revisions after an hour
 LOWEST_LEVEL = 12  # to which a leader raises metadata.version
 NO_OWNER = 2**31 - 1
 
