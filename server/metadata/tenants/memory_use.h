@@ -12,13 +12,22 @@ namespace kvorum::tenants {
 // The allocator's size classes add up to a quarter.
 constexpr int64_t WithSizeClasses(int64_t bytes) { return bytes + bytes / 4; }
 
-inline int64_t MemoryOfKeys(const Keyspace& keyspace) {
-  constexpr size_t kPerKey = 64;
-  constexpr size_t kPerLease = 400;
-  return WithSizeClasses(keyspace.bytes()) +
-         static_cast<int64_t>(keyspace.keys().size() * kPerKey +
-                              keyspace.leases().size() * kPerLease);
+// `bytes` are counted as for a tenant's limit. A lease includes its deadline on the leader.
+constexpr int64_t MemoryOfKeys(int64_t bytes, int64_t keys, int64_t leases) {
+  constexpr int64_t kPerKey = 64;
+  constexpr int64_t kPerLease = 400;
+  return WithSizeClasses(bytes) + keys * kPerKey + leases * kPerLease;
 }
+
+inline int64_t MemoryOfKeys(const Keyspace& keyspace) {
+  return MemoryOfKeys(keyspace.bytes(), static_cast<int64_t>(keyspace.keys().size()),
+                      static_cast<int64_t>(keyspace.leases().size()));
+}
+
+// Includes the sets of ranges that are built for each user. Passwords and flags have a fixed price,
+// so a change of them is never growth.
+int64_t MemoryOfUsers(const google::protobuf::RepeatedPtrField<v1::TenantBinding>& users,
+                      const google::protobuf::RepeatedPtrField<v1::TenantRole>& roles);
 
 inline int64_t MemoryOfHistory(const Keyspace& keyspace) {
   constexpr size_t kPerLandmark = 160;

@@ -5,6 +5,7 @@
 
 #include "server/base/check.h"
 #include "server/base/mutants.h"
+#include "server/metadata/tenants/memory_use.h"
 
 namespace kvorum::tenants {
 
@@ -38,6 +39,8 @@ const Lease* Tenant::FindLiveLease(LeaseId id) const {
   KVORUM_MUTANT(EndingLeaseRenewed, is_ending = false);
   return is_ending ? nullptr : keyspace.leases().Find(id);
 }
+
+int64_t Tenant::LiveMemory() const { return MemoryOfKeys(keyspace) + user_memory; }
 
 uint64_t Tenant::Hash() const {
   const uint64_t hash = HashNumbers({settings_hash, keyspace.Hash()});

@@ -40,6 +40,7 @@ struct Tenant {
   Keyspace keyspace;                 // has only complete revisions
   std::optional<OpenRevision> open;  // while it is set, no other record changes the keyspace
   std::shared_ptr<const Users> users = nullptr;  // of `settings`
+  int64_t user_memory = 0;                       // of `users`; see memory_use.h
 
   TenantId id() const { return TenantId(settings->id()); }
   // After a restore or a recovery, a tenant serves only once its revision has jumped.
@@ -52,6 +53,8 @@ struct Tenant {
   const v1::TenantBinding* FindBinding(std::string_view principal) const;
   // Returns null if the lease does not exist, or if the open revision ends it.
   const Lease* FindLiveLease(LeaseId id) const;
+  // Returns the memory of the keys, leases, users and roles.
+  int64_t LiveMemory() const;
   uint64_t Hash() const;
   // Applies a revision or a slice, and returns the number of its changes. New versions are shared
   // with `twin` if that has them. It can be null.

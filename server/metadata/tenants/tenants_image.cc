@@ -69,10 +69,10 @@ void TenantsImage::ChangeTenant(TenantId id, Offset offset, const Change& change
   *slot = tenant;
   state_hash -= tenant->Hash();
   lease_count -= tenant->keyspace.leases().size();
-  key_memory -= tenants::MemoryOfKeys(tenant->keyspace);
+  key_memory -= tenant->LiveMemory();
   history_memory -= tenants::MemoryOfHistory(tenant->keyspace);
   change(*tenant);
-  key_memory += tenants::MemoryOfKeys(tenant->keyspace);
+  key_memory += tenant->LiveMemory();
   history_memory += tenants::MemoryOfHistory(tenant->keyspace);
   state_hash += tenant->Hash();
   lease_count += tenant->keyspace.leases().size();
@@ -153,6 +153,7 @@ void TenantsImage::Replay(const v1::TenantRecord& record, Offset offset) {
     tenant.settings_hash = EntityHash(v1::MetadataRecord::kTenant, *settings);
     settings_hash += tenant.settings_hash;
     tenant.users = std::make_shared<const tenants::Users>(settings);
+    tenant.user_memory = tenants::MemoryOfUsers(settings->bindings(), settings->roles());
     tenant.settings = std::move(settings);
     if (record.state() != v1::TENANT_STATE_SERVING ||
         tenants::Revision(record.revision()) != tenant.keyspace.revision()) {
@@ -177,6 +178,7 @@ void TenantsImage::Replay(const v1::RemoveTenantRecord& record, Offset offset) {
                "offset {}: the tenant {:016x} cannot be removed", offset, record.tenant_id());
   state_hash -= tenant->Hash();
   settings_hash -= tenant->settings_hash;
+  key_memory -= tenant->LiveMemory();
   by_id.Erase(TenantId(record.tenant_id()));
   // The members are stored only while there are tenants.
   while (by_id.empty() && !members.empty()) {

@@ -58,7 +58,7 @@ struct TenantsImage {
   PersistentMap<int32_t, EtcdMember> members;         // by node id
   size_t credential_count = 0;  // of the tenants for which HasCredential is true
   size_t lease_count = 0;
-  int64_t key_memory = 0;  // see memory_use.h
+  int64_t key_memory = 0;  // with leases, users and roles; see memory_use.h
   int64_t history_memory = 0;
   size_t shared_password_count = 0;  // of the tenants on the shared port
   uint64_t settings_hash = 0;        // changes with any tenant's settings or bindings
