@@ -20,7 +20,7 @@ namespace kvorum::controller {
 // The space that the voters have for data, in bytes.
 struct Room {
   int64_t memory_capacity = 0;  // of the voter with the least; 0 if it is unknown
-  // What the disks can take before growth is refused. It is only set while they are low.
+  // What a majority's disks can take before growth is refused. It is only set while they are low.
   int64_t spare_disk = std::numeric_limits<int64_t>::max();
   int64_t disk_size = 0;  // of this node
 };

@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <limits>
 #include <string>
+#include <vector>
 
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
@@ -176,16 +178,43 @@ bool DiskSpaceMonitor::OnMeasured(TimePoint now, const DiskSpace& space, int64_t
   return level_ != before;
 }
 
-void DiskSpaceMonitor::NoteVoter(const ReplicaKey& voter, bool has_room) {
-  if (has_room) {
-    short_voters_.erase(voter);
-  } else {
-    short_voters_.insert(voter);
+std::optional<int64_t> DiskSpaceMonitor::spare_bytes() const {
+  if (level_ == DiskLevel::kAmple) {
+    return std::nullopt;
   }
+  return level_ == DiskLevel::kLow ? std::max<int64_t>(usable_bytes_ - reserve_bytes_, 0) : 0;
+}
+
+void DiskSpaceMonitor::NoteVoter(const ReplicaKey& voter, bool has_room,
+                                 std::optional<int64_t> spare_bytes) {
+  // A voter of 0.7.0 reports only whether it is short.
+  reports_[voter] = {has_room, has_room ? spare_bytes : 0};
+}
+
+int64_t DiskSpaceMonitor::SpareBytesOfMajority(const ReplicaKey& self,
+                                               const raft::VoterSet& voters) const {
+  constexpr int64_t kAmple = std::numeric_limits<int64_t>::max();
+  KVORUM_MUTANT(OwnDiskCutsHistories, return spare_bytes().value_or(kAmple));
+  std::vector<int64_t> spare;
+  for (const auto& [id, voter] : voters.voters()) {
+    if (voter.key == self) {
+      spare.push_back(spare_bytes().value_or(kAmple));
+    } else if (const auto report = reports_.find(voter.key); report != reports_.end()) {
+      spare.push_back(report->second.spare_bytes.value_or(kAmple));
+    } else {
+      spare.push_back(kAmple);
+    }
+  }
+  std::ranges::sort(spare, std::greater());
+  return spare.empty() ? kAmple : spare[voters.majority() - 1];
 }
 
 bool DiskSpaceMonitor::HasRoom(const ReplicaKey& self, const ReplicaKey& voter) const {
-  return voter == self ? level_ < DiskLevel::kShort : !short_voters_.contains(voter);
+  if (voter == self) {
+    return level_ < DiskLevel::kShort;
+  }
+  const auto report = reports_.find(voter);
+  return report == reports_.end() || report->second.has_room;
 }
 
 absl::Status DiskSpaceMonitor::CheckGrowth(const ReplicaKey& self,

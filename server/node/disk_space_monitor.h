@@ -1,9 +1,8 @@
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
+#include <map>
 #include <optional>
-#include <set>
 #include <string_view>
 
 #include "absl/status/status.h"
@@ -70,11 +69,15 @@ class DiskSpaceMonitor {
   DiskLevel level() const { return level_; }
   const DiskSpace& space() const { return space_; }  // as last measured
   int64_t reserve_bytes() const { return reserve_bytes_; }
-  // Returns the space above the reserve, as last measured.
-  int64_t spare_bytes() const { return std::max<int64_t>(usable_bytes_ - reserve_bytes_, 0); }
+  // Returns the space above the reserve, as last measured, or nullopt if the disk is ample.
+  std::optional<int64_t> spare_bytes() const;
 
   // Records a voter's report. A voter that has not reported is assumed to have free space.
-  void NoteVoter(const ReplicaKey& voter, bool has_room);
+  void NoteVoter(const ReplicaKey& voter, bool has_room,
+                 std::optional<int64_t> spare_bytes = std::nullopt);
+  // Returns how much a majority of `voters` can store before it is short, or the largest number if
+  // a majority is ample. The disks of a minority do not count, even if one is this node's.
+  int64_t SpareBytesOfMajority(const ReplicaKey& self, const raft::VoterSet& voters) const;
   bool HasRoom(const ReplicaKey& self, const ReplicaKey& voter) const;
   // RESOURCE_EXHAUSTED / DISK_SPACE_LOW while fewer than a majority of `voters` have free space.
   // LEADER_NOT_AVAILABLE if they have, but the log is about to take this node's space for a
@@ -103,6 +106,11 @@ class DiskSpaceMonitor {
     bool is_early = false;  // the log's growth has caused it
   };
 
+  struct VoterReport {
+    bool has_room = true;
+    std::optional<int64_t> spare_bytes;
+  };
+
   const DiskSpaceConfig config_;
   TimePoint next_check_{};  // kNever during a measurement
   Check check_;
@@ -120,7 +128,7 @@ class DiskSpaceMonitor {
   DiskLevel last_seen_ = DiskLevel::kFull;  // so that the first measurement counts at once
   std::optional<TimePoint> better_since_;   // every level seen since then was better than level_
   DiskLevel better_level_ = DiskLevel::kAmple;  // the worst of those
-  std::set<ReplicaKey> short_voters_;           // can include former voters
+  std::map<ReplicaKey, VoterReport> reports_;   // can include former voters
 };
 
 }  // namespace kvorum

@@ -63,6 +63,7 @@ void EffectExecutor::Run(Now now, raft::Effects effects) {
       fetch->asks_to_vote = asks_to_vote_;
       fetch->is_loading = is_loading_;
       fetch->memory_capacity = memory_capacity_;
+      fetch->spare_disk = spare_disk_;
       if (!has_room_ && !fetch->is_quarantined) {
         fetch->disk = raft::DiskState::kNoRoom;
       }

@@ -60,6 +60,7 @@ class EffectExecutor {
 
   // Said with every fetch: this node's disk has room for more.
   void SetHasRoom(bool has_room) { has_room_ = has_room; }
+  void SetSpareDisk(std::optional<int64_t> bytes) { spare_disk_ = bytes; }
   void SetMemoryCapacity(int64_t bytes) { memory_capacity_ = bytes; }
   void SetIsLoading(bool is_loading) { is_loading_ = is_loading; }
   void SetMayBeUnused(bool may_be_unused) { may_be_unused_ = may_be_unused; }
@@ -113,6 +114,7 @@ class EffectExecutor {
   bool may_be_unused_ = false;
   bool is_exposed_ = false;
   bool has_room_ = true;
+  std::optional<int64_t> spare_disk_;
   int64_t memory_capacity_ = 0;
   bool is_loading_ = false;
   bool failed_ = false;

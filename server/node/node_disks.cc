@@ -21,14 +21,9 @@ bool Node::is_read_only() const {
 }
 
 controller::Room Node::MeasureRoom() const {
-  controller::Room room{.memory_capacity = peers_.SmallestMemory(core_.voters()),
-                        .disk_size = disk_space_.space().size_bytes};
-  if (is_read_only()) {
-    room.spare_disk = 0;
-  } else if (disk_space_.level() == DiskLevel::kLow) {
-    room.spare_disk = disk_space_.spare_bytes();
-  }
-  return room;
+  return {.memory_capacity = peers_.SmallestMemory(core_.voters()),
+          .spare_disk = disk_space_.SpareBytesOfMajority(config_.raft.self, core_.voters()),
+          .disk_size = disk_space_.space().size_bytes};
 }
 
 void Node::NoteDisk(Now now, const ReplicaKey& replica, raft::DiskState disk) {
@@ -58,6 +53,7 @@ void Node::OnDiskMeasured(Now now, const absl::StatusOr<DiskSpace>& space) {
     peers_.NoteOwnDisk(now.now, has_room);
     snapshots_.SetDiskLow(now, disk_space_.level() != DiskLevel::kAmple);
   }
+  executor_.SetSpareDisk(disk_space_.spare_bytes());
   MaybeMakeSnapshot(now);
   MaybeLetOthersLead(now);
 }

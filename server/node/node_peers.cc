@@ -27,7 +27,8 @@ void Node::HandleRaftRequest(Now now, raft::RaftRequest request,
     }
     if (const auto* fetch = std::get_if<raft::FetchRequest>(&request)) {
       if (is_voter) {
-        disk_space_.NoteVoter(header.sender, fetch->disk != raft::DiskState::kNoRoom);
+        disk_space_.NoteVoter(header.sender, fetch->disk != raft::DiskState::kNoRoom,
+                              fetch->spare_disk);
       }
       peers_.NoteMemory(header.sender, fetch->memory_capacity, core_.voters());
       peers_.NoteLoading(header.sender, fetch->is_loading);

@@ -140,6 +140,7 @@ struct FetchRequest {
   bool asks_to_vote = false;                    // likewise
   bool is_loading = false;                      // likewise
   int64_t memory_capacity = 0;                  // likewise
+  std::optional<int64_t> spare_disk{};          // likewise
 };
 
 // Largest epoch at or below the one asked for, and where it ends.

@@ -473,6 +473,9 @@ absl::StatusOr<raft::FetchRequest> Decode(const v1::FetchRequest& wire) {
   request.is_quarantined = wire.quarantined();
   request.is_loading = wire.loading();
   request.memory_capacity = std::clamp<int64_t>(wire.memory_capacity(), 0, int64_t{1} << 50);
+  if (wire.has_spare_disk()) {
+    request.spare_disk = std::max<int64_t>(wire.spare_disk(), 0);
+  }
   // A state that a newer release knows is none that is known here.
   request.disk = v1::DiskState_IsValid(wire.disk()) ? static_cast<raft::DiskState>(wire.disk())
                                                     : raft::DiskState::kUnknown;
@@ -498,6 +501,9 @@ void Encode(const raft::FetchRequest& request, v1::FetchRequest& wire) {
   wire.set_quarantined(request.is_quarantined);
   wire.set_loading(request.is_loading);
   wire.set_memory_capacity(request.memory_capacity);
+  if (request.spare_disk.has_value()) {
+    wire.set_spare_disk(*request.spare_disk);
+  }
   wire.set_disk(static_cast<v1::DiskState>(request.disk));
   if (request.kafka_profile.has_value()) {
     v1::KafkaProfile& profile = *wire.mutable_kafka_profile();

@@ -118,5 +118,26 @@ TEST_F(DiskSpaceMonitorTest, OnlyAMajorityWithoutRoomForbidsGrowth) {
       << "the leader keeps the space for its snapshot until it has handed over";
 }
 
+TEST_F(DiskSpaceMonitorTest, TheSpareSpaceIsThatOfAMajority) {
+  std::vector<raft::Voter> voters;
+  for (int32_t id = 1; id <= 3; ++id) {
+    voters.push_back({.key = {.node_id = NodeId(id)}, .address = {}});
+  }
+  const raft::VoterSet set(voters);
+  const ReplicaKey self = voters[0].key;
+  See(50 * kGiB);
+  ASSERT_EQ(See(300 * kMiB, 2), DiskLevel::kLow);
+  EXPECT_GT(room_.SpareBytesOfMajority(self, set), size_);
+  EXPECT_EQ(room_.SpareBytesOfMajority(self, raft::VoterSet({voters[0]})), 44 * kMiB);
+  room_.NoteVoter(voters[1].key, /*has_room=*/true, 100 * kMiB);
+  EXPECT_EQ(room_.SpareBytesOfMajority(self, set), 100 * kMiB);
+  room_.NoteVoter(voters[1].key, /*has_room=*/false);  // as 0.7.0 reports it
+  EXPECT_EQ(room_.SpareBytesOfMajority(self, set), 44 * kMiB);
+  See(100 * kMiB, 2);
+  EXPECT_EQ(room_.SpareBytesOfMajority(self, set), 0);
+  room_.NoteVoter(voters[1].key, /*has_room=*/true);
+  EXPECT_GT(room_.SpareBytesOfMajority(self, set), size_);
+}
+
 }  // namespace
 }  // namespace kvorum
