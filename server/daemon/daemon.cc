@@ -24,7 +24,7 @@
 #include "server/commands/tenants/tenant_credentials.h"
 #include "server/config/safe_defaults.h"
 #include "server/daemon/etcd_setup.h"
-#include "server/daemon/memory_limit.h"
+#include "server/daemon/process_memory.h"
 #include "server/daemon/start_guards.h"
 #include "server/metadata/configs/config_keys.h"
 #include "server/metadata/record_codec.h"
@@ -91,7 +91,9 @@ NodeConfig MakeNodeConfig(const ServerConfig& config, const MetaProperties& prop
   node.snapshots.max_interval = config.snapshot_max_interval;
   node.snapshots.retention_bytes = config.log_retention_bytes;
   node.snapshots.retention_age = config.log_retention_age;
-  node.memory_capacity = DataCapacityOf(MemoryOf(config));
+  const auto memory = std::make_shared<ProcessMemory>(config);
+  node.memory_capacity = memory->InitialCapacity();
+  node.memory_source = memory;
   node.disk_space.reserve_bytes = config.disk_reserve_bytes;
   node.disk_space.largest_write_bytes = kMaxBatchBytes;
   node.controller.policy.max_lease = config.max_lease;

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <fstream>
 #include <string>
 #include <vector>
@@ -10,10 +11,29 @@
 #include "absl/strings/str_split.h"
 
 namespace kvorum {
+namespace {
 
-int64_t FindMemoryLimit(const std::filesystem::path& root) {
-  int64_t lowest = int64_t{sysconf(_SC_PHYS_PAGES)} * sysconf(_SC_PAGESIZE);
-  std::ifstream groups(root / "proc/self/cgroup");
+constexpr int64_t kMemoryWithoutData = int64_t{256} << 20;
+
+}  // namespace
+
+MemoryLimits FindMemoryLimits(const std::filesystem::path& root) {
+  const int64_t of_machine = int64_t{sysconf(_SC_PHYS_PAGES)} * sysconf(_SC_PAGESIZE);
+  MemoryLimits limits{.hard = of_machine, .high = of_machine};
+  const auto open = [&limits](const std::filesystem::path& path) {
+    std::ifstream file(path);
+    if (!file && (errno == EMFILE || errno == ENFILE)) {
+      limits.is_complete = false;
+    }
+    return file;
+  };
+  const auto lower = [&open](int64_t& lowest, const std::filesystem::path& path) {
+    // Without a limit, the file is missing or says "max".
+    if (int64_t limit = 0; open(path) >> limit) {
+      lowest = std::min(lowest, limit);
+    }
+  };
+  std::ifstream groups = open(root / "proc/self/cgroup");
   for (std::string line; std::getline(groups, line);) {
     // A line has an id, the controllers and a path. Version 2 of cgroups names no controller.
     const std::vector<std::string> fields = absl::StrSplit(line, absl::MaxSplits(':', 2));
@@ -23,23 +43,26 @@ int64_t FindMemoryLimit(const std::filesystem::path& root) {
     std::filesystem::path folder = root / "sys/fs/cgroup" / fields[1];
     for (const std::filesystem::path& name : std::filesystem::path(fields[2])) {
       folder /= name.relative_path();
-      std::ifstream file(folder / (fields[1].empty() ? "memory.max" : "memory.limit_in_bytes"));
-      // Without a limit, the file is missing or says "max".
-      if (int64_t limit = 0; file >> limit) {
-        lowest = std::min(lowest, limit);
-      }
+      lower(limits.hard, folder / (fields[1].empty() ? "memory.max" : "memory.limit_in_bytes"));
+      lower(limits.high, folder / "memory.high");
     }
   }
-  return lowest;
+  limits.high = std::min(limits.high, limits.hard);
+  return limits;
 }
 
 int64_t MemoryOf(const ServerConfig& config) {
-  return config.memory_bytes > 0 ? config.memory_bytes : FindMemoryLimit();
+  return config.memory_bytes > 0 ? config.memory_bytes : FindMemoryLimits().high;
 }
 
 int64_t DataCapacityOf(int64_t memory) {
-  constexpr int64_t kBaseBytes = int64_t{256} << 20;
-  return std::max(memory - kBaseBytes, memory / 4) / 4 * 3;
+  return std::max(memory - kMemoryWithoutData, memory / 4) / 4 * 3;
+}
+
+int64_t MebibytesForCapacity(int64_t capacity) {
+  constexpr int64_t kMebibyte = 1 << 20;
+  const int64_t with_margin = (capacity + 2) / 3 * 4;
+  return (std::min(with_margin + kMemoryWithoutData, 4 * with_margin) + kMebibyte - 1) / kMebibyte;
 }
 
 size_t EtcdBudgetBytesOf(int64_t memory) {

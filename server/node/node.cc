@@ -226,8 +226,7 @@ Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Rand
       });
   peers_.NoteProfile(config_.raft.self, promotions_.profile(), core_.voters());
   executor_.SetProfile(promotions_.profile(), promotions_.asks_to_vote());
-  executor_.SetMemoryCapacity(config_.memory_capacity);
-  peers_.NoteMemory(config_.raft.self, config_.memory_capacity, core_.voters());
+  SetMemoryCapacity(config_.memory_capacity);
   SetMayBeUnused(promotions_.profile().has_value());
   executor_.SetExposed(config_.is_exposed);
   if (!core_.snapshots().empty()) {
@@ -380,6 +379,7 @@ void Node::HandleTimer(Now now) {
     Step(now, *std::move(answer));
   }
   MaybeMeasureDisk(now);
+  MaybeReadMemoryLimit(now);  // the disk's timer calls it often enough
   Step(now, raft::TimerFired{});
   MaybeMakeSnapshot(now);
 }
@@ -455,6 +455,7 @@ void Node::PublishLeader() {
   const bool is_ready =
       serving_state_.has_caught_up() && core_.hears_leader() && !serving_state_.is_draining();
   if (is_ready) {
+    MaybeAdoptMemoryLimit();
     promotions_.OnCaughtUp(core_.voters(), applier_.image()->kafka());
     executor_.SetProfile(promotions_.profile(), promotions_.asks_to_vote());
   }

@@ -29,6 +29,7 @@
 #include "server/node/freshness_tracker.h"
 #include "server/node/known_peers.h"
 #include "server/node/log_meter.h"
+#include "server/node/memory_source.h"
 #include "server/node/pinned_pages.h"
 #include "server/node/ports.h"
 #include "server/node/promotions.h"
@@ -59,6 +60,7 @@ struct NodeConfig {
   PinnedPagesLimits pinned_pages;
   DiskSpaceConfig disk_space;
   int64_t memory_capacity = 0;  // the bytes that data can take; 0 if it is unknown
+  std::shared_ptr<MemorySource> memory_source = nullptr;  // if set, it updates memory_capacity
   size_t recent_batches_max_bytes = 32 << 20;
   size_t apply_max_bytes = 4 << 20;  // batch bytes applied in one step
   // Client writes wait while more than this is not durable.
@@ -146,6 +148,8 @@ class Node {
   const ServingState& serving_state() const { return serving_state_; }
   // Returns the free space of this disk and, on the leader, of the other voters.
   const DiskSpaceMonitor& disk_space() const { return disk_space_; }
+  // Returns the part of this node's memory for data that the committed image leaves free.
+  int64_t SpareMemory() const;
   // Returns true if this node is the leader and rejects writes that grow the metadata.
   bool is_read_only() const;
   const controller::ActiveController& active_controller() const { return controller_; }
@@ -166,6 +170,11 @@ class Node {
   void MaybeMeasureDisk(Now now);
   void OnDiskMeasured(Now now, const absl::StatusOr<DiskSpace>& space);
   void MaybeLetOthersLead(Now now);
+
+  // --- memory (node_memory.cc) ---
+  void SetMemoryCapacity(int64_t bytes);
+  void MaybeAdoptMemoryLimit();
+  void MaybeReadMemoryLimit(Now now);
 
   // --- commits and roles ---
   // Call it only while effects are being executed. Elsewhere, set is_apply_due_.
@@ -221,6 +230,7 @@ class Node {
   // Elected, but not active until the epoch's first record commits.
   std::optional<raft::LeadershipChange> won_;
   TimePoint next_hand_over_{};  // earliest time of the next transfer to a voter with free space
+  std::optional<TimePoint> next_memory_check_;  // absent until the limit is adopted
   publish::LeaderView published_leader_;
   bool is_ready_ = false;  // as last reported to the observer
   bool is_raft_stopping_ = false;

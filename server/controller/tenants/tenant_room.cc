@@ -13,6 +13,9 @@ constexpr int64_t kPercentForLargeTenants = 90;
 constexpr int64_t kPercentForAllTenants = 95;
 // Cutting a smaller history would free next to nothing, and still cancel its clients' watches.
 constexpr int64_t kUncutHistoryBytes = 64 << 10;
+// Histories may take half of what the keys leave, because a snapshot in progress also holds the
+// changes that were trimmed meanwhile. They are cut a quarter below that.
+constexpr int64_t kEighthsForHistories = 3;
 
 // Returns the memory of all data but the histories.
 int64_t MemoryOfLiveData(const MetadataImage& image) {
@@ -46,10 +49,8 @@ std::vector<TenantId> TenantRoom::Update(const MetadataImage& image, const Room&
   int64_t for_histories = room.spare_disk;
   int64_t uncut = kUncutHistoryBytes;
   if (capacity_ > 0) {
-    // Histories may take half of what the keys leave, because a snapshot in progress also holds
-    // the changes that were trimmed meanwhile. They are cut a quarter below that.
     const int64_t left = capacity_ * kPercentForLargeTenants / 100 - MemoryOfLiveData(image);
-    for_histories = std::min(for_histories, std::max<int64_t>(left, 0) * 3 / 8);
+    for_histories = std::min(for_histories, std::max<int64_t>(left, 0) * kEighthsForHistories / 8);
     uncut = std::min(uncut, capacity_ / 64 / CountTenants(image));
   }
   level_ = kNoLevel;
@@ -102,6 +103,17 @@ bool TenantRoom::MayGrow(const MetadataImage& image, const tenants::Tenant& tena
   const bool is_large = tenants::MemoryOfKeys(tenant.keyspace) > for_large / CountTenants(image);
   return capacity_ == 0 ||
          MemoryOfLiveData(image) < (is_large ? for_large : capacity_ * kPercentForAllTenants / 100);
+}
+
+MemoryUse MeasureMemoryUse(const MetadataImage& image) {
+  if (image.tenants().by_id.empty()) {
+    return {};
+  }
+  const int64_t live = MemoryOfLiveData(image);
+  const int64_t history = image.tenants().history_memory;
+  return {.used = live + history,
+          .uncut_capacity =
+              (live + history * 8 / kEighthsForHistories) * 100 / kPercentForLargeTenants};
 }
 
 void DescribeRoom(const MetadataImage& image, const Room& room, v1::DataPlaneStatus& status) {

@@ -33,6 +33,15 @@ class TenantRoom {
   int64_t level_ = kNoLevel;  // the memory that one history may take
 };
 
+// The memory that the data of an image takes, in bytes.
+struct MemoryUse {
+  int64_t used = 0;
+  int64_t uncut_capacity = 0;  // with which no history is cut and no key is refused
+};
+
+// Returns zeros if there are no tenants, because the guard then has nothing to cut or refuse.
+MemoryUse MeasureMemoryUse(const MetadataImage& image);
+
 // Describes the use of `room` in `status`, if there are tenants.
 void DescribeRoom(const MetadataImage& image, const Room& room, v1::DataPlaneStatus& status);
 
