@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <utility>
@@ -46,6 +47,12 @@ struct ScanQueue {
   std::map<uint64_t, FrontCall*> queued;  // in the order of their arrival
 };
 
+// A running download of a snapshot.
+struct Download {
+  FrontCall* call = nullptr;
+  int64_t held_memory = 0;  // see HeldValues
+};
+
 // The state that all calls share. Owned by Front; etcd loop only.
 struct Context {
   Context(FrontConfig config, Backend& backend, Host& loop, Random generator);
@@ -70,6 +77,7 @@ struct Context {
   TrafficMeter traffic;
   std::map<uint64_t, FrontCall*> calls;  // the unfinished ones, by serial number
   std::map<TenantId, ScanQueue> scans;   // without idle ones
+  std::list<Download> downloads;         // oldest first
   uint64_t last_serial = 0;
   Scheduler scheduler;
   WatchIndex watches{scheduler};

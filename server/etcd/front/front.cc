@@ -156,6 +156,7 @@ void Front::OnFacts(std::vector<Fact> facts) {
     std::visit(Overloaded{[&](CommittedView& view) { member.view = std::move(view); },
                           [&](publish::LeaderView& leader) { member.leader = std::move(leader); },
                           [&](Voters& voters) { member.voters = std::move(voters.ids); },
+                          [&](SpareMemory& spare) { member.spare_memory = spare.bytes; },
                           [&](publish::Freshness& freshness) {
                             member.freshness = freshness;
                             member.has_caught_up = member.has_caught_up || freshness.is_confirmed;
@@ -209,6 +210,7 @@ void Front::Tick() {
     call.ReportTraffic();
     call.OnTick(now);
   });
+  LimitSnapshotMemory(*context_);
   context_->reads.OnApplied(context_->member.view.provenance.end_offset);
   context_->leases.OnApplied(context_->member.view.provenance.end_offset);
   TrackRevisions(now);

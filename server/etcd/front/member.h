@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <limits>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,7 @@ struct Member {
   publish::LeaderView leader = {};
   publish::Freshness freshness = {};
   std::vector<NodeId> voters = {};
+  int64_t spare_memory = std::numeric_limits<int64_t>::max();
   bool has_caught_up = false;  // since its start
   bool is_stopping = false;
 

@@ -75,10 +75,15 @@ struct Voters {
   std::vector<NodeId> ids;
 };
 
+// The part of this member's memory for data that its image leaves free.
+struct SpareMemory {
+  int64_t bytes = 0;
+};
+
 // The messages from the node to the front. One queue carries them all, so a write's result never
 // arrives before the image that contains it.
 using Fact = std::variant<CommittedView, publish::LeaderView, publish::Freshness, Voters,
-                          WriteFinished, BarrierFinished>;
+                          SpareMemory, WriteFinished, BarrierFinished>;
 
 // The node, as the front sees it. Each request ends in one Fact.
 class Backend {

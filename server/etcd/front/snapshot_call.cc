@@ -1,4 +1,6 @@
+#include <list>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -6,6 +8,7 @@
 #include "client/common/etcd_snapshot/writer.h"
 #include "server/etcd/api/errors.h"
 #include "server/etcd/front/calls.h"
+#include "server/etcd/front/held_values.h"
 #include "server/metadata/tenants/strangers.h"
 #include "server/metadata/tenants/work.h"
 
@@ -16,6 +19,7 @@ namespace {
 class SnapshotCall final : public FrontCall {
  public:
   using FrontCall::FrontCall;
+  ~SnapshotCall() override { SnapshotCall::OnEnded(); }
 
   void Step(int64_t& budget) override {
     if (has_ended() || writer_ == nullptr) {
@@ -33,10 +37,13 @@ class SnapshotCall final : public FrontCall {
 
   // etcdctl would repeat the call endlessly after a timeout.
   void OnTick(TimePoint now) override {
-    if (writer_ == nullptr && now >= give_up_at_) {
+    if (!held_.has_value() && now >= give_up_at_) {
       Finish(absl::FailedPreconditionError(
           "kvorum: a snapshot needs a leader, and this member reaches none; to save the member's "
           "own state, run `kvorumctl backup save --stale`"));
+    }
+    if (held_.has_value()) {
+      download_->held_memory = held_->Measure(keyspace());
     }
     FrontCall::OnTick(now);
   }
@@ -61,6 +68,8 @@ class SnapshotCall final : public FrontCall {
       header_ = CurrentHeader();
       content_ = keyspace();
       content_.DropHistory();
+      held_.emplace(content_);
+      download_ = context().downloads.insert(context().downloads.end(), {.call = this});
       next_key_ = content_.keys().begin();
       next_lease_ = content_.leases().begin();
       writer_ = std::make_unique<etcd_snapshot::Writer>(content_.revision().value());
@@ -91,7 +100,16 @@ class SnapshotCall final : public FrontCall {
     writer_->EnableAuthentication(etcd_snapshot::AccountsOf(users, {}));
   }
 
-  void OnEnded() override { place_.Release(); }
+  // The gateway can keep the call for as long as its client does not read.
+  void OnEnded() override {
+    place_.Release();
+    if (held_.has_value()) {
+      held_.reset();
+      context().downloads.erase(download_);
+      writer_.reset();
+      content_ = {};
+    }
+  }
 
   // Returns true once the layout of the file is complete.
   bool Prepare(int64_t& budget) {
@@ -132,6 +150,8 @@ class SnapshotCall final : public FrontCall {
   TimePoint give_up_at_ = kNever;
   etcdserverpb::ResponseHeader header_;
   tenants::Keyspace content_;
+  std::optional<HeldValues> held_;          // set while `content_` is
+  std::list<Download>::iterator download_;  // likewise
   tenants::Keyspace::Keys::const_iterator next_key_;
   tenants::Keyspace::Leases::const_iterator next_lease_;
   std::unique_ptr<etcd_snapshot::Writer> writer_;

@@ -131,6 +131,7 @@ class EtcdListener::Loop final : public CommitListener, private Backend, private
         voters.ids.push_back(id);
       }
       facts_.emplace_back(std::move(voters));
+      facts_.emplace_back(SpareMemory{node.SpareMemory()});
     });
     ports_->Retry();
     ports_->Update(front_.member());
