@@ -14,6 +14,7 @@
 #include "server/commands/tenants/tenant_credentials.h"
 #include "server/controller/active_controller.h"
 #include "server/controller/stored_reply.h"
+#include "server/controller/tenants/tenant_duty.h"
 #include "server/controller/write_reason.h"
 #include "server/metadata/common/request_checks.h"
 #include "server/metadata/metadata_level.h"
@@ -313,6 +314,7 @@ absl::StatusOr<CommandResult<Response>> ActiveController::Decide(Now now, const 
         ErrorReason::POLICY_VIOLATION,
         "the request can exceed the 8 MiB that Kafka brokers accept in one batch; split it");
   }
+  KVORUM_RETURN_IF_ERROR(tenants_->Admit(now, admission.command, result.records));
   if (AddsFirstCredential(image.tenants(), result.records)) {
     if (const std::optional<NodeId> exposed = log_.FindExposedNode()) {
       return ExposedControllerError(fmt::format("controller {}", *exposed));

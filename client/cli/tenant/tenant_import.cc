@@ -88,6 +88,10 @@ class TenantImporter {
     }
     request_.mutable_begin()->set_revision(snapshot_.revision);
     request_.mutable_begin()->set_replace(args_.replaces);
+    v1::ImportTenantRequest::Size& size = *request_.mutable_begin()->mutable_size();
+    size.set_bytes(total_bytes_);
+    size.set_key_count(key_count());
+    size.set_lease_count(lease_count());
     if (!Send()) {
       return context_.Fail(error_);
     }

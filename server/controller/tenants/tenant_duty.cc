@@ -2,14 +2,26 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 #include "server/base/mutants.h"
+#include "server/base/status_macros.h"
 #include "server/commands/tenants/tenant_credentials.h"
 #include "server/commands/tenants/tenant_outcome.h"
 #include "server/commands/tenants/tenant_writes.h"
+#include "server/controller/tenants/record_demand.h"
 #include "server/metadata/tenants/work.h"
 
 namespace kvorum::controller {
+namespace {
+
+// Returns the request if `command` begins an import, and otherwise null.
+const v1::ImportTenantRequest* FindImportBegin(const CommandRequest& command) {
+  const auto* request = std::get_if<v1::ImportTenantRequest>(&command);
+  return request != nullptr && request->has_begin() ? request : nullptr;
+}
+
+}  // namespace
 
 TenantDuty::TenantDuty(const ControllerConfig& config, uint64_t generation, Plan& plan,
                        DeferredReplies& replies)
@@ -31,14 +43,16 @@ void TenantDuty::Stop() {
   leases_.Clear();
   upkeep_.Clear();
   senders_.clear();
+  room_ = {};
   next_room_update_ = {};
 }
 
 void TenantDuty::UpdateRoom(TimePoint now) {
-  if (now < next_room_update_ || plan_.latest()->tenants().by_id.empty()) {
+  if (now < next_room_update_) {
     return;
   }
   next_room_update_ = now + TenantUpkeep::kVisitInterval;
+  room_.ExpireReservations(now, plan_.latest()->tenants());
   for (const TenantId id : room_.Update(*plan_.latest(), plan_.log().room())) {
     upkeep_.Note(now, id);
   }
@@ -110,10 +124,11 @@ int64_t TenantDuty::ExecuteWrite(Now now, int index, Execution& execution) {
   constexpr int64_t kMaxWorkOfSmallWrite = 32;
   auto& [request, response, rules, small_writes] = execution;
   const v1::TenantWrite& write = request.writes(index);
-  const tenants::Tenant* tenant = plan_.latest()->tenants().Find(TenantId(write.tenant_id()));
-  rules.has_memory = tenant == nullptr || room_.MayGrow(*plan_.latest(), *tenant);
   tenants::WriteDecision decision =
-      tenants::DecideWrite(*plan_.latest(), generation_, rules, write);
+      tenants::DecideWrite(*plan_.latest(), generation_, {.slice = rules.slice}, write);
+  if (!room_.Admit(*plan_.latest(), decision.record, rules.has_disk).ok()) {
+    decision = {.error = v1::TENANT_ERROR_NO_SPACE, .work = decision.work};
+  }
   // An exposed controller would stop when it applies the credential.
   if (write.has_auth() && AddsFirstCredential(plan_.latest()->tenants(), {decision.record}) &&
       plan_.log().FindExposedNode().has_value()) {
@@ -167,16 +182,42 @@ void TenantDuty::HandleLeases(Now now, const v1::ReadBarrierRequest& request,
       std::move(response), now.now + config_.default_command_timeout, std::move(done));
 }
 
-void TenantDuty::BeforeAppend(Now now, const CommandRequest& /*command*/,
+absl::Status TenantDuty::Admit(Now now, const CommandRequest& command,
+                               const std::vector<v1::MetadataRecord>& records) {
+  UpdateRoom(now.now);
+  const MetadataImage& image = *plan_.latest();
+  if (const v1::ImportTenantRequest* import = FindImportBegin(command)) {
+    const v1::TenantRecord& settings = records.front().tenant();
+    const tenants::Tenant* tenant = image.tenants().Find(TenantId(settings.id()));
+    KVORUM_RETURN_IF_ERROR(room_.CheckMemory(
+        image, TenantId(settings.id()),
+        MemoryAfterImport(settings, *import) - (tenant == nullptr ? 0 : tenant->LiveMemory())));
+  }
+  for (const v1::MetadataRecord& record : records) {
+    // MayGrow has settled the disks. It exempts changes with which an operator stops a writer.
+    KVORUM_RETURN_IF_ERROR(room_.Admit(image, record, /*has_disk=*/true));
+  }
+  return absl::OkStatus();
+}
+
+void TenantDuty::BeforeAppend(Now now, const CommandRequest& command,
                               const std::vector<v1::MetadataRecord>& records) {
   if (!records.empty() && records.front().has_tenant_revision()) {
     upkeep_.NoteWrite(now.now, TenantId(records.front().tenant_revision().tenant_id()));
+  }
+  if (!records.empty() && records.front().has_tenant_content()) {
+    room_.ExtendReservation(now.now, TenantId(records.front().tenant_content().tenant_id()));
   }
   if (records.empty() || !records.front().has_tenant()) {
     return;
   }
   const v1::TenantRecord& record = records.front().tenant();
   const tenants::Tenant* before = plan_.latest()->tenants().Find(TenantId(record.id()));
+  if (const v1::ImportTenantRequest* import = FindImportBegin(command)) {
+    room_.Reserve(now.now, TenantId(record.id()), MemoryAfterImport(record, *import));
+  } else if (record.import_id() == 0 || record.state() == v1::TENANT_STATE_DELETING) {
+    room_.Release(TenantId(record.id()));
+  }
   if (before != nullptr && before->settings->state() == v1::TENANT_STATE_IMPORTING) {
     leases_.Restart(TenantId(record.id()));
   }

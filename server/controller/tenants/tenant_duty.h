@@ -39,6 +39,11 @@ class TenantDuty final : public LeaderDuty {
   void HandleLeases(Now now, const v1::ReadBarrierRequest& request,
                     v1::ReadBarrierResponse response, Done<v1::ReadBarrierResponse> done);
 
+  // Fails if the memory cannot hold what `records` add to a tenant, or the import that they begin.
+  // REQUIRES: `command` has produced them on the plan.
+  absl::Status Admit(Now now, const CommandRequest& command,
+                     const std::vector<v1::MetadataRecord>& records);
+
   // Adds the use of memory and disk, and the problems of tenants, to `status`.
   void Describe(Now now, const MetadataImage& image, v1::DataPlaneStatus& status) const {
     DescribeRoom(image, plan_.log().room(), status);

@@ -1,8 +1,13 @@
 #include "server/controller/tenants/tenant_room.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
+#include "server/base/errors.h"
+#include "server/controller/tenants/record_demand.h"
 #include "server/metadata/tenants/memory_use.h"
 
 namespace kvorum::controller {
@@ -49,7 +54,7 @@ std::vector<TenantId> TenantRoom::Update(const MetadataImage& image, const Room&
   int64_t for_histories = room.spare_disk;
   int64_t uncut = kUncutHistoryBytes;
   if (capacity_ > 0) {
-    const int64_t left = capacity_ * kPercentForLargeTenants / 100 - MemoryOfLiveData(image);
+    const int64_t left = capacity_ * kPercentForLargeTenants / 100 - ClaimedMemory(image);
     for_histories = std::min(for_histories, std::max<int64_t>(left, 0) * kEighthsForHistories / 8);
     uncut = std::min(uncut, capacity_ / 64 / CountTenants(image));
   }
@@ -91,18 +96,86 @@ bool TenantRoom::MustSlow(const MetadataImage& image, const tenants::Tenant& ten
       keyspace.history_bytes() > tenant.settings->max_history_bytes() &&
       tenants::MemoryOfKeys(keyspace) + tenants::MemoryOfHistory(keyspace) >
           tenants::MemoryAtLimits(*tenant.settings);
-  const int64_t for_histories = (capacity_ - MemoryOfLiveData(image)) / 2;
+  const int64_t for_histories = (capacity_ - ClaimedMemory(image)) / 2;
   const bool exceeds_memory =
       capacity_ > 0 && image.tenants().history_memory > for_histories &&
       tenants::MemoryOfHistory(keyspace) > for_histories / CountTenants(image);
   return exceeds_estimate || exceeds_memory;
 }
 
-bool TenantRoom::MayGrow(const MetadataImage& image, const tenants::Tenant& tenant) const {
+absl::Status TenantRoom::Admit(const MetadataImage& image, const v1::MetadataRecord& record,
+                               bool has_disk) const {
+  const Demand demand = DemandOf(image.tenants(), record);
+  if (demand.needs_disk && !has_disk) {
+    return MakeError(ErrorReason::DISK_SPACE_LOW, "the disks are nearly full");
+  }
+  absl::Status status = CheckMemory(image, demand.tenant, demand.memory);
+  if (const tenants::Tenant* tenant = status.ok() ? nullptr : image.tenants().Find(demand.tenant)) {
+    return CheckMemory(image, demand.tenant,
+                       demand.memory - MemoryReleasedBy(tenant->keyspace, record));
+  }
+  return status;
+}
+
+absl::Status TenantRoom::CheckMemory(const MetadataImage& image, TenantId id,
+                                     int64_t growth) const {
+  const int64_t reserved = UnusedReservation(image.tenants(), id);
+  if (capacity_ == 0 || growth <= reserved) {
+    return absl::OkStatus();
+  }
+  const tenants::Tenant* tenant = image.tenants().Find(id);
   const int64_t for_large = capacity_ * kPercentForLargeTenants / 100;
-  const bool is_large = tenants::MemoryOfKeys(tenant.keyspace) > for_large / CountTenants(image);
-  return capacity_ == 0 ||
-         MemoryOfLiveData(image) < (is_large ? for_large : capacity_ * kPercentForAllTenants / 100);
+  const bool is_large =
+      (tenant == nullptr ? 0 : tenant->LiveMemory()) + growth > for_large / CountTenants(image);
+  const int64_t free = (is_large ? for_large : capacity_ * kPercentForAllTenants / 100) -
+                       ClaimedMemory(image) + reserved;
+  if (growth <= free) {
+    return absl::OkStatus();
+  }
+  constexpr double kMebibyte = 1 << 20;
+  return MakeError(
+      ErrorReason::LIMIT_EXCEEDED,
+      fmt::format("the tenant needs {:.1f} MiB more memory, but only {:.1f} MiB are free for it; "
+                  "delete keys or tenants, or give the controllers more memory",
+                  static_cast<double>(growth) / kMebibyte,
+                  static_cast<double>(std::max<int64_t>(free, 0)) / kMebibyte));
+}
+
+void TenantRoom::Reserve(TimePoint now, TenantId id, int64_t memory) {
+  reservations_[id] = {memory, now};
+}
+
+void TenantRoom::ExtendReservation(TimePoint now, TenantId id) {
+  if (const auto found = reservations_.find(id); found != reservations_.end()) {
+    found->second.last_step = now;
+  }
+}
+
+void TenantRoom::ExpireReservations(TimePoint now, const TenantsImage& image) {
+  for (auto& [id, reservation] : reservations_) {
+    // An import sends nothing while the leader empties its tenant.
+    if (const tenants::Tenant* tenant = image.Find(id);
+        tenant != nullptr && tenant->settings->state() == v1::TENANT_STATE_CLEARING) {
+      reservation.last_step = now;
+    }
+  }
+  std::erase_if(reservations_, [now](const auto& entry) {
+    return entry.second.last_step + std::chrono::minutes(1) <= now;
+  });
+}
+
+int64_t TenantRoom::UnusedReservation(const TenantsImage& image, TenantId id) const {
+  const auto found = reservations_.find(id);
+  const tenants::Tenant* tenant = found == reservations_.end() ? nullptr : image.Find(id);
+  return tenant == nullptr ? 0 : std::max<int64_t>(found->second.memory - tenant->LiveMemory(), 0);
+}
+
+int64_t TenantRoom::ClaimedMemory(const MetadataImage& image) const {
+  int64_t memory = MemoryOfLiveData(image);
+  for (const auto& [id, reservation] : reservations_) {
+    memory += UnusedReservation(image.tenants(), id);
+  }
+  return memory;
 }
 
 MemoryUse MeasureMemoryUse(const MetadataImage& image) {

@@ -31,6 +31,8 @@ class FakeLogAppender : public LogAppender {
 
   Offset log_end_offset() const override { return end_; }
   std::vector<VoterLevels> voter_levels() const override { return voters; }
+  absl::Status CheckGrowth() const override { return growth; }
+  Room room() const override { return space; }
   void Append(Now now, Epoch epoch, int32_t record_count,
               std::shared_ptr<const std::string> payload) override {
     auto records = DecodeRecords(*payload);
@@ -47,6 +49,8 @@ class FakeLogAppender : public LogAppender {
 
   std::vector<Batch> batches;
   std::vector<VoterLevels> voters;  // what they say they understand
+  absl::Status growth;
+  Room space;
 
  private:
   Offset end_{1};  // offset 0 holds the leader's control record

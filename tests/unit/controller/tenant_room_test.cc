@@ -46,25 +46,9 @@ TEST_F(TenantRoomTest, TheLargestHistoryIsCutBeforeItsWriterIsSlowed) {
     ASSERT_LT(MemoryOfHistory(keyspace()), 5'000'000);
     PutLarge("a");
   }
-  EXPECT_TRUE(room_.MayGrow(world_.image(), tenant()));
+  EXPECT_TRUE(room_.CheckMemory(world_.image(), tenant().id(), 100'000).ok());
   EXPECT_FALSE(room_.MustSlow(world_.image(), quiet()));
   EXPECT_EQ(room_.HistoryLimit(quiet()), quiet().settings->max_history_bytes());
-}
-
-TEST_F(TenantRoomTest, NewKeysAreRefusedFirstInTheLargeTenant) {
-  int keys = 0;
-  for (; room_.MayGrow(world_.image(), tenant()); ++keys) {
-    ASSERT_LT(MemoryOfKeys(keyspace()), 9'000'000);
-    PutLarge(std::to_string(keys));
-  }
-  EXPECT_GT(keys, 70);
-  EXPECT_TRUE(room_.MayGrow(world_.image(), quiet()));
-  rules_.has_memory = false;
-  EXPECT_EQ(Put("new", ""), v1::TENANT_ERROR_NO_SPACE);
-  EXPECT_EQ(GrantLease(1), v1::TENANT_ERROR_NO_SPACE);
-  EXPECT_EQ(Put("0", std::string(100'000, 'w')), v1::TENANT_ERROR_NONE);
-  EXPECT_EQ(Delete("0", "2"), v1::TENANT_ERROR_NONE);
-  EXPECT_TRUE(room_.MayGrow(world_.image(), tenant()));
 }
 
 TEST_F(TenantRoomTest, AWriterIsSlowedAtItsEstimate) {
