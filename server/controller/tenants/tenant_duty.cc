@@ -169,11 +169,7 @@ int64_t TenantDuty::ExecuteWrite(Now now, int index, Execution& execution) {
 void TenantDuty::HandleLeases(Now now, const v1::ReadBarrierRequest& request,
                               v1::ReadBarrierResponse response,
                               Done<v1::ReadBarrierResponse> done) {
-  bool is_committed = true;
-  for (const v1::LeaseQuery& query : request.leases()) {
-    *response.add_leases() = leases_.Answer(now.now, query, is_committed);
-  }
-  if (is_committed) {
+  if (leases_.Answer(now.now, request, response)) {
     done(std::move(response));
     return;
   }
@@ -218,7 +214,9 @@ void TenantDuty::BeforeAppend(Now now, const CommandRequest& command,
   } else if (record.import_id() == 0 || record.state() == v1::TENANT_STATE_DELETING) {
     room_.Release(TenantId(record.id()));
   }
-  if (before != nullptr && before->settings->state() == v1::TENANT_STATE_IMPORTING) {
+  if (record.state() != v1::TENANT_STATE_SERVING) {
+    leases_.Drop(TenantId(record.id()));
+  } else if (before != nullptr && before->settings->state() == v1::TENANT_STATE_IMPORTING) {
     leases_.Restart(TenantId(record.id()));
   }
   upkeep_.Note(now.now, TenantId(record.id()));

@@ -12,25 +12,65 @@ namespace kvorum::controller {
 namespace {
 
 constexpr int kLeaseDeadlinesPerTurn = 5'000;
-constexpr int kLeaseEndsPerTurn = 500;
+constexpr int64_t kLeaseEndsPerTurn = 500;
 // A lease cannot end while its tenant has an open revision.
 constexpr Duration kExpiryPause = std::chrono::milliseconds(100);
 
+// Returns true if the tenant serves, or waits only for its jump. `tenant` can be null.
+bool IsInService(const tenants::Tenant* tenant) {
+  return tenant != nullptr && tenant->settings->state() == v1::TENANT_STATE_SERVING;
+}
+
 }  // namespace
+
+void TenantLeases::Drop(TenantId tenant) {
+  sweeps_.erase(tenant);
+  turns_.Remove(tenant);
+  if (auto dropped = expiries_.extract(tenant)) {
+    DiscardInBackground(std::move(dropped.mapped()));
+  }
+}
 
 void TenantLeases::Clear() {
   sweeps_.clear();
+  turns_ = {};
   DiscardInBackground(std::exchange(expiries_, {}));
+}
+
+void TenantLeases::ScheduleTurn(TenantId id, const Expiries& expiries) {
+  const TimePoint turn = std::max(expiries.deadlines.Next(), expiries.paused_until);
+  if (turns_.Find(id) != turn) {
+    turns_.Set(id, turn);
+  }
 }
 
 void TenantLeases::Extend(TimePoint now, TenantId tenant, tenants::LeaseId lease,
                           int64_t ttl_seconds) {
   const Duration ttl = std::chrono::seconds(ttl_seconds);
-  expiries_.Set({tenant, lease}, now < kNever - ttl ? now + ttl : kNever);
+  Expiries& expiries = expiries_[tenant];
+  expiries.deadlines.Set(lease, now < kNever - ttl ? now + ttl : kNever);
+  ScheduleTurn(tenant, expiries);
 }
 
-v1::LeaseAnswer TenantLeases::Answer(TimePoint now, const v1::LeaseQuery& query,
-                                     bool& is_committed) {
+void TenantLeases::Forget(TenantId tenant, tenants::LeaseId lease) {
+  Expiries& expiries = expiries_[tenant];
+  expiries.deadlines.Remove(lease);
+  ScheduleTurn(tenant, expiries);
+}
+
+bool TenantLeases::Answer(TimePoint now, const v1::ReadBarrierRequest& request,
+                          v1::ReadBarrierResponse& response) {
+  Permits permits;
+  bool is_committed = true;
+  for (const v1::LeaseQuery& query : request.leases()) {
+    *response.add_leases() = AnswerQuery(now, query, permits, is_committed);
+  }
+  return is_committed;
+}
+
+v1::LeaseAnswer TenantLeases::AnswerQuery(TimePoint now, const v1::LeaseQuery& query,
+                                          Permits& permits, bool& is_committed) {
+  const tenants::LeaseId id(query.lease_id());
   const auto check_access = [&](const MetadataImage& image) {
     return tenants::CheckForwarded(image.acls(), image.tenants().Find(TenantId(query.tenant_id())),
                                    generation_, query, query.renews());
@@ -38,14 +78,17 @@ v1::LeaseAnswer TenantLeases::Answer(TimePoint now, const v1::LeaseQuery& query,
   const tenants::Tenant* tenant = plan_.latest()->tenants().Find(TenantId(query.tenant_id()));
   v1::LeaseAnswer answer;
   answer.set_error(check_access(*plan_.latest()));
-  if (answer.error() == v1::TENANT_ERROR_NONE && query.renews() &&
-      !tenants::CoversLease(tenant->users->Find(query.principal())->writes, tenant->keyspace,
-                            tenants::LeaseId(query.lease_id()))) {
-    answer.set_error(v1::TENANT_ERROR_DENIED);
+  if (answer.error() == v1::TENANT_ERROR_NONE && query.renews()) {
+    const tenants::User* user = tenant->users->Find(query.principal());
+    const auto [permit, is_new] = permits.try_emplace({user, id});
+    if (is_new) {
+      permit->second = tenants::CoversLease(user->writes, tenant->keyspace, id);
+    }
+    answer.set_error(permit->second ? v1::TENANT_ERROR_NONE : v1::TENANT_ERROR_DENIED);
   }
   const tenants::Lease* lease = nullptr;
   if (answer.error() == v1::TENANT_ERROR_NONE) {
-    lease = tenant->FindLiveLease(tenants::LeaseId(query.lease_id()));
+    lease = tenant->FindLiveLease(id);
     answer.set_error(lease == nullptr ? v1::TENANT_ERROR_LEASE_NOT_FOUND : v1::TENANT_ERROR_NONE);
   }
   // The grant can be committed before the binding is, or before the end of its import.
@@ -54,13 +97,13 @@ v1::LeaseAnswer TenantLeases::Answer(TimePoint now, const v1::LeaseQuery& query,
   if (lease == nullptr) {
     return answer;
   }
-  const Key key(query.tenant_id(), query.lease_id());
-  bool extends = query.renews() || !expiries_.Contains(key);
+  const Deadlines<tenants::LeaseId>& deadlines = expiries_[tenant->id()].deadlines;
+  bool extends = query.renews() || !deadlines.Contains(id);
   KVORUM_MUTANT(TenantRenewalForgotten, extends = !query.renews() && extends);
   if (extends) {
-    Extend(now, key.first, key.second, lease->ttl_seconds);
+    Extend(now, tenant->id(), id, lease->ttl_seconds);
   }
-  const Duration remaining = expiries_.Find(key).value_or(now) - now;
+  const Duration remaining = deadlines.Find(id).value_or(now) - now;
   answer.set_ttl_seconds(lease->ttl_seconds);
   answer.set_remaining_seconds(std::max<int64_t>(remaining / std::chrono::seconds(1), 0));
   return answer;
@@ -69,7 +112,7 @@ v1::LeaseAnswer TenantLeases::Answer(TimePoint now, const v1::LeaseQuery& query,
 void TenantLeases::Sweep(TimePoint now) {
   for (int budget = kLeaseDeadlinesPerTurn; budget > 0 && !sweeps_.empty(); --budget) {
     auto& [id, last] = *sweeps_.begin();
-    if (const tenants::Tenant* tenant = plan_.latest()->tenants().Find(id)) {
+    if (const tenants::Tenant* tenant = plan_.latest()->tenants().Find(id); IsInService(tenant)) {
       const tenants::Keyspace::Leases& leases = tenant->keyspace.leases();
       if (const auto next = last.has_value() ? leases.upper_bound(*last) : leases.begin();
           next != leases.end()) {
@@ -83,34 +126,55 @@ void TenantLeases::Sweep(TimePoint now) {
 }
 
 void TenantLeases::HandleTimer(Now now, const std::function<void(TenantId)>& on_written) {
-  // An imported lease can have the id, and so the deadline, of one that the import has replaced.
   if (!sweeps_.empty()) {
     Sweep(now.now);
     return;
   }
-  int64_t budget = slice_ * tenants::kWorkOfChange;
-  for (int i = 0; i < kLeaseEndsPerTurn && budget > 0; ++i) {
-    const std::optional<Key> due = expiries_.FirstDue(now.now);
-    if (!due.has_value()) {
+  for (int64_t budget = slice_ * tenants::kWorkOfChange; budget > 0;) {
+    const std::optional<TenantId> id = turns_.FirstDue(now.now);
+    if (!id.has_value()) {
       return;
     }
-    expiries_.Remove(*due);
-    const tenants::Tenant* tenant = plan_.latest()->tenants().Find(due->first);
-    if (tenant == nullptr || tenant->settings->state() != v1::TENANT_STATE_SERVING) {
-      continue;
-    }
-    // The jump comes first, because a revision before it could repeat one of the lost history.
-    if (!tenant->Serves(generation_)) {
-      Extend(now.now, due->first, due->second, tenants::kMinLeaseSeconds);
-    } else if (tenant->open.has_value()) {
-      expiries_.Set(*due, now.now + kExpiryPause);
-    } else if (auto end = tenants::DecideLeaseEnd(*tenant, due->second, slice_); end.has_record()) {
-      budget -= end.work;
-      tenants::AddOrigin(now.wall_ms, /*user=*/"", /*address=*/"", end.record);
-      plan_.AppendBatch(now, {std::move(end.record)});
-      on_written(due->first);
+    if (!IsInService(plan_.latest()->tenants().Find(*id))) {
+      Drop(*id);
+    } else if (EndLeases(now, *id, budget)) {
+      on_written(*id);
     }
   }
+}
+
+bool TenantLeases::EndLeases(Now now, TenantId id, int64_t& budget) {
+  const int64_t least_work =
+      std::max<int64_t>(slice_ * tenants::kWorkOfChange / kLeaseEndsPerTurn, 1);
+  Expiries& expiries = expiries_.at(id);
+  // The delay puts the tenant behind the others that are due.
+  expiries.paused_until = now.now + std::chrono::microseconds(1);
+  bool has_written = false;
+  while (budget > 0) {
+    const std::optional<tenants::LeaseId> due = expiries.deadlines.FirstDue(now.now);
+    if (!due.has_value()) {
+      break;
+    }
+    const tenants::Tenant* tenant = plan_.latest()->tenants().Find(id);
+    if (tenant->open.has_value()) {
+      expiries.paused_until = now.now + kExpiryPause;
+      break;
+    }
+    expiries.deadlines.Remove(*due);
+    int64_t work = 0;
+    // The jump comes first, because a revision before it could repeat one of the lost history.
+    if (!tenant->Serves(generation_)) {
+      Extend(now.now, id, *due, tenants::kMinLeaseSeconds);
+    } else if (auto end = tenants::DecideLeaseEnd(*tenant, *due, slice_); end.has_record()) {
+      work = end.work;
+      tenants::AddOrigin(now.wall_ms, /*user=*/"", /*address=*/"", end.record);
+      plan_.AppendBatch(now, {std::move(end.record)});
+      has_written = true;
+    }
+    budget -= std::max(work, least_work);
+  }
+  ScheduleTurn(id, expiries);
+  return has_written;
 }
 
 }  // namespace kvorum::controller

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "kvorum/v1/raft.pb.h"
 #include "kvorum/v1/tenant_write.pb.h"
 #include "server/base/time.h"
 #include "server/leader/deadlines.h"
@@ -14,8 +15,8 @@
 
 namespace kvorum::controller {
 
-// Keeps the deadlines of the tenants' leases, and ends the leases that expire. Owned by TenantDuty;
-// loop thread only.
+// Keeps the deadlines of the tenants' leases, and ends the leases that expire. Tenants with leases
+// that are due take turns. Owned by TenantDuty; loop thread only.
 class TenantLeases {
  public:
   TenantLeases(Plan& plan, uint64_t generation, int32_t slice)
@@ -23,27 +24,42 @@ class TenantLeases {
 
   // Gives all leases of the tenant their full time, in slices over the next turns.
   void Restart(TenantId tenant) { sweeps_[tenant] = std::nullopt; }
+  // Frees the deadlines of a tenant that no longer serves.
+  void Drop(TenantId tenant);
   void Clear();
 
   void Extend(TimePoint now, TenantId tenant, tenants::LeaseId lease, int64_t ttl_seconds);
-  void Forget(TenantId tenant, tenants::LeaseId lease) { expiries_.Remove({tenant, lease}); }
+  void Forget(TenantId tenant, tenants::LeaseId lease);
 
-  // Answers `query` on the plan. Clears `is_committed` if the answer rests on uncommitted records.
-  v1::LeaseAnswer Answer(TimePoint now, const v1::LeaseQuery& query, bool& is_committed);
+  // Answers the queries on the plan. Returns false if an answer rests on uncommitted records.
+  bool Answer(TimePoint now, const v1::ReadBarrierRequest& request,
+              v1::ReadBarrierResponse& response);
 
   // Calls `on_written` with each tenant of which a lease has ended.
   void HandleTimer(Now now, const std::function<void(TenantId)>& on_written);
-  TimePoint NextDeadline() const { return sweeps_.empty() ? expiries_.Next() : TimePoint(); }
+  TimePoint NextDeadline() const { return sweeps_.empty() ? turns_.Next() : TimePoint(); }
 
  private:
-  using Key = std::pair<TenantId, tenants::LeaseId>;
+  struct Expiries {
+    Deadlines<tenants::LeaseId> deadlines;
+    TimePoint paused_until;  // the tenant gets no turn before it
+  };
+  // Whether a user may renew a lease. The check searches each of the user's ranges, so one request
+  // repeats none.
+  using Permits = std::map<std::pair<const tenants::User*, tenants::LeaseId>, bool>;
 
+  v1::LeaseAnswer AnswerQuery(TimePoint now, const v1::LeaseQuery& query, Permits& permits,
+                              bool& is_committed);
   void Sweep(TimePoint now);
+  // Ends leases of the tenant until `budget` is spent. Returns true if it has appended a record.
+  bool EndLeases(Now now, TenantId id, int64_t& budget);
+  void ScheduleTurn(TenantId id, const Expiries& expiries);
 
   Plan& plan_;
   const uint64_t generation_;
   const int32_t slice_;
-  Deadlines<Key> expiries_;  // can include leases that a deletion or an import has removed
+  std::map<TenantId, Expiries> expiries_;  // of the tenants that serve or wait for their jump
+  Deadlines<TenantId> turns_;
   std::map<TenantId, std::optional<tenants::LeaseId>> sweeps_;  // the last lease that was visited
 };
 
