@@ -274,7 +274,7 @@ bool AddsUserData(const v1::TenantAuthChange& change) {
 }  // namespace
 
 WriteDecision DecideAuthChange(const MetadataImage& image, const Tenant& tenant,
-                               const WriteRules& rules, const v1::TenantWrite& write) {
+                               const v1::TenantWrite& write) {
   if (image.tenants().PortOf(*tenant.settings) == kSharedPort) {
     return {v1::TENANT_ERROR_SHARED_PORT};
   }
@@ -287,8 +287,8 @@ WriteDecision DecideAuthChange(const MetadataImage& image, const Tenant& tenant,
   if (decision.error != v1::TENANT_ERROR_NONE || record.change().empty()) {
     return decision;
   }
-  if (AddsUserData(write.auth()) && (!rules.has_disk || !IsWithinUserLimits(record))) {
-    decision.error = rules.has_disk ? v1::TENANT_ERROR_TOO_MANY_USERS : v1::TENANT_ERROR_NO_SPACE;
+  if (AddsUserData(write.auth()) && !IsWithinUserLimits(record)) {
+    decision.error = v1::TENANT_ERROR_TOO_MANY_USERS;
     return decision;
   }
   record.set_change(fmt::format("{}, as {}", record.change(), write.principal()));

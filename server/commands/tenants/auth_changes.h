@@ -9,6 +9,6 @@ namespace kvorum::tenants {
 // Decides a change through the Auth service, with etcd's errors in etcd's order.
 // REQUIRES: the caller has the root role.
 WriteDecision DecideAuthChange(const MetadataImage& image, const Tenant& tenant,
-                               const WriteRules& rules, const v1::TenantWrite& write);
+                               const v1::TenantWrite& write);
 
 }  // namespace kvorum::tenants

@@ -144,7 +144,7 @@ absl::StatusOr<CommandResult<v1::UndoTenantResponse>> Execute(
   KVORUM_RETURN_IF_ERROR(CheckRetained(*tenant, tenants::Revision(request.revision())));
   KVORUM_ASSIGN_OR_RETURN(const v1::TenantTransaction transaction,
                           PlanUndo(tenant->keyspace, request));
-  tenants::WriteDecision decision = tenants::DecideTransaction(*tenant, transaction, {});
+  tenants::WriteDecision decision = tenants::DecideTransaction(*tenant, transaction, /*slice=*/0);
   if (decision.error != v1::TENANT_ERROR_NONE) {
     return MakeError(ErrorReason::LIMIT_EXCEEDED,
                      decision.error == v1::TENANT_ERROR_NO_SPACE

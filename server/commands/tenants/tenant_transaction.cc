@@ -74,8 +74,8 @@ class RankSet {
 // effects of earlier operations. No step but a comparison grows with the number of keys in a range.
 class TransactionPlanner {
  public:
-  TransactionPlanner(const Tenant& tenant, const WriteRules& rules)
-      : tenant_(tenant), keyspace_(tenant.keyspace), rules_(rules) {}
+  TransactionPlanner(const Tenant& tenant, int32_t slice)
+      : tenant_(tenant), keyspace_(tenant.keyspace), slice_(slice) {}
 
   WriteDecision Decide(const v1::TenantTransaction& transaction) && {
     v1::TenantError error = Run(transaction);
@@ -88,7 +88,7 @@ class TransactionPlanner {
     decision_.work = Work();
     decision_.outcome.set_revision(keyspace_.revision().value());
     if (change_count_ > 0) {
-      CompleteRevision(tenant_, change_count_, rules_.slice, decision_);
+      CompleteRevision(tenant_, change_count_, slice_, decision_);
     }
     return std::move(decision_);
   }
@@ -219,9 +219,7 @@ class TransactionPlanner {
     if (record_bytes_ > kMaxRecordBytes) {
       return v1::TENANT_ERROR_TOO_LARGE;
     }
-    const bool may_grow =
-        rules_.has_memory && keyspace_.bytes() + growth_ <= tenant_.settings->max_bytes();
-    if ((!rules_.has_disk && !put_keys_.empty()) || (growth_ > 0 && !may_grow)) {
+    if (growth_ > 0 && keyspace_.bytes() + growth_ > tenant_.settings->max_bytes()) {
       return v1::TENANT_ERROR_NO_SPACE;
     }
     return v1::TENANT_ERROR_NONE;
@@ -229,7 +227,7 @@ class TransactionPlanner {
 
   const Tenant& tenant_;
   const Keyspace& keyspace_;
-  const WriteRules rules_;
+  const int32_t slice_;
   WriteDecision decision_;
   size_t operations_ = 0;
   size_t compared_keys_ = 0;
@@ -244,8 +242,8 @@ class TransactionPlanner {
 }  // namespace
 
 WriteDecision DecideTransaction(const Tenant& tenant, const v1::TenantTransaction& transaction,
-                                const WriteRules& rules) {
-  return TransactionPlanner(tenant, rules).Decide(transaction);
+                                int32_t slice) {
+  return TransactionPlanner(tenant, slice).Decide(transaction);
 }
 
 }  // namespace kvorum::tenants

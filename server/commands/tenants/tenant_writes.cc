@@ -30,13 +30,10 @@ WriteDecision DecideCompaction(const Tenant& tenant, Revision revision) {
 }
 
 WriteDecision DecideGrant(const TenantsImage& image, const Tenant& tenant,
-                          const v1::TenantLeaseRecord& grant, const WriteRules& rules) {
+                          const v1::TenantLeaseRecord& grant) {
   const Keyspace::Leases& leases = tenant.keyspace.leases();
   if (grant.lease_id() == 0 || leases.Contains(LeaseId(grant.lease_id()))) {
     return {v1::TENANT_ERROR_LEASE_EXISTS};
-  }
-  if (!rules.has_disk || !rules.has_memory) {
-    return {v1::TENANT_ERROR_NO_SPACE};
   }
   if (std::cmp_greater_equal(leases.size(), tenant.settings->max_leases()) ||
       image.lease_count >= kMaxLeasesOfCluster) {
@@ -104,7 +101,7 @@ WriteDecision DecideLeaseEnd(const Tenant& tenant, LeaseId id, int32_t slice) {
   return decision;
 }
 
-WriteDecision DecideWrite(const MetadataImage& image, uint64_t generation, const WriteRules& rules,
+WriteDecision DecideWrite(const MetadataImage& image, uint64_t generation, int32_t slice,
                           const v1::TenantWrite& write) {
   if (write.has_member()) {
     return DecideMember(image.tenants(), write.member());
@@ -120,15 +117,15 @@ WriteDecision DecideWrite(const MetadataImage& image, uint64_t generation, const
   }
   switch (write.command_case()) {
     case v1::TenantWrite::kTransaction:
-      return DecideTransaction(*tenant, write.transaction(), rules);
+      return DecideTransaction(*tenant, write.transaction(), slice);
     case v1::TenantWrite::kCompactRevision:
       return DecideCompaction(*tenant, Revision(write.compact_revision()));
     case v1::TenantWrite::kGrant:
-      return DecideGrant(image.tenants(), *tenant, write.grant(), rules);
+      return DecideGrant(image.tenants(), *tenant, write.grant());
     case v1::TenantWrite::kRevokeLease:
-      return DecideLeaseEnd(*tenant, LeaseId(write.revoke_lease()), rules.slice);
+      return DecideLeaseEnd(*tenant, LeaseId(write.revoke_lease()), slice);
     case v1::TenantWrite::kAuth:
-      return DecideAuthChange(image, *tenant, rules, write);
+      return DecideAuthChange(image, *tenant, write);
     default:
       return {v1::TENANT_ERROR_DENIED};
   }

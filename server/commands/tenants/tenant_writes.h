@@ -18,13 +18,6 @@ inline constexpr size_t kMaxLeasesOfCluster = 1'000'000;
 inline constexpr int64_t kMinLeaseSeconds = 2;
 inline constexpr int64_t kMaxLeaseSeconds = 9'000'000'000;
 
-// What the leader allows at the moment.
-struct WriteRules {
-  bool has_disk = true;    // if false, puts and grants are refused
-  bool has_memory = true;  // if false, writes that add data are refused
-  int32_t slice = 0;       // a larger revision is opened; if 0, every revision is one record
-};
-
 // The decision about one write. The outcome lacks its tag.
 struct WriteDecision {
   v1::TenantError error = v1::TENANT_ERROR_NONE;
@@ -35,13 +28,14 @@ struct WriteDecision {
   bool has_record() const { return record.record_case() != v1::MetadataRecord::RECORD_NOT_SET; }
 };
 
-// Decides `write` on the leader's image. REQUIRES: its tenant has no open revision.
-WriteDecision DecideWrite(const MetadataImage& image, uint64_t generation, const WriteRules& rules,
+// Decides `write` on the leader's image, within its tenant's limits. A revision with more than
+// `slice` changes is opened, unless that is 0. REQUIRES: the tenant has no open revision.
+WriteDecision DecideWrite(const MetadataImage& image, uint64_t generation, int32_t slice,
                           const v1::TenantWrite& write);
 
 // Evaluates all comparisons on the tenant as it is, and then checks the chosen operations.
 WriteDecision DecideTransaction(const Tenant& tenant, const v1::TenantTransaction& transaction,
-                                const WriteRules& rules);
+                                int32_t slice);
 
 // Decides the end of a lease, which deletes its keys.
 WriteDecision DecideLeaseEnd(const Tenant& tenant, LeaseId id, int32_t slice);

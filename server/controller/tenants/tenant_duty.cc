@@ -81,9 +81,7 @@ void TenantDuty::HandleWrites(Now now, const v1::ForwardWritesRequest& request,
 void TenantDuty::ExecuteBatch(Now now, const v1::ForwardWritesRequest& request, Sender& sender,
                               v1::ForwardWritesResponse& response) {
   UpdateRoom(now.now);
-  Execution execution{request,
-                      response,
-                      {.has_disk = plan_.log().CheckGrowth().ok(), .slice = config_.tenant_slice}};
+  Execution execution{request, response, /*has_disk=*/plan_.log().CheckGrowth().ok()};
   std::map<TenantId, std::vector<int>> by_tenant;
   for (int i = 0; i < request.writes_size(); ++i) {
     by_tenant[TenantId(request.writes(i).tenant_id())].push_back(i);
@@ -122,11 +120,11 @@ bool TenantDuty::MustWait(Now now, const v1::TenantWrite& write) {
 int64_t TenantDuty::ExecuteWrite(Now now, int index, Execution& execution) {
   constexpr int64_t kWorkOfWrite = 4;
   constexpr int64_t kMaxWorkOfSmallWrite = 32;
-  auto& [request, response, rules, small_writes] = execution;
+  auto& [request, response, has_disk, small_writes] = execution;
   const v1::TenantWrite& write = request.writes(index);
   tenants::WriteDecision decision =
-      tenants::DecideWrite(*plan_.latest(), generation_, {.slice = rules.slice}, write);
-  if (!room_.Admit(*plan_.latest(), decision.record, rules.has_disk).ok()) {
+      tenants::DecideWrite(*plan_.latest(), generation_, config_.tenant_slice, write);
+  if (!room_.Admit(*plan_.latest(), decision.record, has_disk).ok()) {
     decision = {.error = v1::TENANT_ERROR_NO_SPACE, .work = decision.work};
   }
   // An exposed controller would stop when it applies the credential.

@@ -7,7 +7,6 @@
 
 #include "absl/status/statusor.h"
 #include "kvorum/v1/raft.pb.h"
-#include "server/commands/tenants/tenant_writes.h"
 #include "server/controller/deferred_replies.h"
 #include "server/controller/tenants/tenant_leases.h"
 #include "server/controller/tenants/tenant_problems.h"
@@ -67,7 +66,7 @@ class TenantDuty final : public LeaderDuty {
   struct Execution {
     const v1::ForwardWritesRequest& request;
     v1::ForwardWritesResponse& response;
-    tenants::WriteRules rules;
+    bool has_disk = true;
     Plan::OpenBatch small_writes = {};
   };
 

@@ -136,7 +136,7 @@ class TxnCall final : public ScanCall {
   absl::StatusOr<std::unique_ptr<Scan>> MakeScan(int64_t& budget) override {
     if (only_reads_) {
       tenants::WriteDecision decision =
-          tenants::DecideTransaction(tenant(), request_.translated, {});
+          tenants::DecideTransaction(tenant(), request_.translated, /*slice=*/0);
       budget -= decision.work;
       KVORUM_RETURN_IF_ERROR(ToStatus(decision.error));
       outcome_ = std::move(decision.outcome);

@@ -275,7 +275,7 @@ TEST_F(TenantAccessTest, UsersAndRolesHaveLimitsAndKeepTheirPort) {
   EXPECT_EQ(Reload(world_.shared_image())->StateHash(), world_.image().StateHash());
 }
 
-TEST_F(TenantAccessTest, AChangeOfUsersCostsItsRecordAndCannotFillTheDisk) {
+TEST_F(TenantAccessTest, AChangeOfUsersCostsItsRecord) {
   using Change = v1::TenantAuthChange;
   constexpr size_t kKeyBytes = 256'000;
   MakeAppRoot();
@@ -286,10 +286,7 @@ TEST_F(TenantAccessTest, AChangeOfUsersCostsItsRecordAndCannotFillTheDisk) {
   write.set_tenant_id(tenant().id().value());
   write.set_principal("User:app");
   write.mutable_auth()->set_kind(Change::KIND_DISABLE);
-  EXPECT_GE(DecideWrite(world_.image(), 0, rules_, write).work, WorkOfBytes(kKeyBytes));
-  rules_.has_disk = false;
-  EXPECT_EQ(ChangeAuth(Change::KIND_ADD_USER, "other", ""), v1::TENANT_ERROR_NO_SPACE);
-  EXPECT_EQ(ChangeAuth(Change::KIND_DELETE_ROLE, "", "large"), v1::TENANT_ERROR_NONE);
+  EXPECT_GE(DecideWrite(world_.image(), 0, slice_, write).work, WorkOfBytes(kKeyBytes));
 }
 
 TEST(TenantPasswordTest, ABcryptHashNeedsItsFormAndABoundedCost) {

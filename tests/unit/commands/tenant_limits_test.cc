@@ -27,21 +27,6 @@ TEST_F(TenantLimitsTest, AFullTenantRefusesOnlyWritesThatGrowIt) {
   EXPECT_EQ(keyspace().revision(), Revision(4));
 }
 
-TEST_F(TenantLimitsTest, ShortDisksStopPutsAndGrantsButNotDeletions) {
-  ASSERT_EQ(Put("a", "v"), v1::TENANT_ERROR_NONE);
-  rules_.has_disk = false;
-  v1::TenantWrite put;
-  AddPut(put, "a", "");
-  EXPECT_EQ(Write(put), v1::TENANT_ERROR_NO_SPACE);
-  v1::TenantWrite grant;
-  grant.mutable_grant()->set_lease_id(1);
-  EXPECT_EQ(Write(grant), v1::TENANT_ERROR_NO_SPACE);
-  v1::TenantWrite deletion;
-  AddDeletion(deletion, "a", "");
-  EXPECT_EQ(Write(deletion), v1::TENANT_ERROR_NONE);
-  EXPECT_TRUE(keyspace().keys().empty());
-}
-
 TEST_F(TenantLimitsTest, ComparisonsAreLimitedButTheEndOfALeaseIsNot) {
   ASSERT_EQ(GrantLease(7), v1::TENANT_ERROR_NONE);
   Fill(50'000, 7);

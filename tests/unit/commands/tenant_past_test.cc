@@ -72,7 +72,7 @@ TEST_F(TenantPastTest, AnUndoObeysTheLimitsAndWaitsForAnOpenRevision) {
   Limit(1 << 20, 0);
   EXPECT_EQ(GetErrorReason(Undo(3, {{"a", 0}})), ErrorReason::LIMIT_EXCEEDED);
   Fill(100);
-  rules_.slice = 10;
+  slice_ = 10;
   v1::TenantWrite deletion;
   AddDeletion(deletion, "k", "l");
   ASSERT_EQ(BeginWrite(deletion), v1::TENANT_ERROR_NONE);

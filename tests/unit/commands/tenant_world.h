@@ -51,7 +51,7 @@ class TenantWorld : public ::testing::Test {
   v1::TenantError BeginWrite(v1::TenantWrite write) {
     write.set_tenant_id(tenant().id().value());
     write.set_principal("User:app");
-    WriteDecision decision = DecideWrite(world_.image(), 0, rules_, write);
+    WriteDecision decision = DecideWrite(world_.image(), 0, slice_, write);
     if (wall_ms_ != 0) {
       AddOrigin(wall_ms_, write.principal(), "10.0.0.1", decision.record);
     }
@@ -63,7 +63,7 @@ class TenantWorld : public ::testing::Test {
 
   void ApplySlice() {
     v1::MetadataRecord record;
-    *record.mutable_tenant_revision() = tenant().open->NextSlice(rules_.slice);
+    *record.mutable_tenant_revision() = tenant().open->NextSlice(slice_);
     world_.Apply({record});
   }
 
@@ -136,7 +136,7 @@ class TenantWorld : public ::testing::Test {
   }
 
   World world_;
-  WriteRules rules_;
+  int32_t slice_ = 0;
   int64_t wall_ms_ = 0;  // of the next writes; 0 gives them no origin
 };
 

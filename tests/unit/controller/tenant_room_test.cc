@@ -20,7 +20,7 @@ class TenantRoomTest : public TenantWorld {
     EXPECT_TRUE(world_.Run(Creation("quiet")).ok());
     v1::TenantWrite write;
     AddPut(write, "key", "value");
-    world_.Apply({DecideTransaction(quiet(), write.transaction(), {}).record});
+    world_.Apply({DecideTransaction(quiet(), write.transaction(), slice_).record});
   }
 
   const Tenant& quiet() const { return *world_.image().tenants().FindByName("quiet"); }

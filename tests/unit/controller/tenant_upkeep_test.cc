@@ -158,7 +158,7 @@ TEST_F(TenantUpkeepTest, AFullDiskReleasesDeletedValuesWhateverTheLimit) {
 
 TEST_F(TenantUpkeepTest, ANewLeaderCompletesAnOpenRevision) {
   Fill(100);
-  rules_.slice = kSlice;
+  slice_ = kSlice;
   v1::TenantWrite deletion;
   AddDeletion(deletion, "k", "l");
   ASSERT_EQ(BeginWrite(deletion), v1::TENANT_ERROR_NONE);
@@ -170,7 +170,7 @@ TEST_F(TenantUpkeepTest, ANewLeaderCompletesAnOpenRevision) {
 
 TEST_F(TenantUpkeepTest, AJumpDropsAnOpenRevision) {
   Fill(100);
-  rules_.slice = kSlice;
+  slice_ = kSlice;
   v1::TenantWrite deletion;
   AddDeletion(deletion, "k", "l");
   ASSERT_EQ(BeginWrite(deletion), v1::TENANT_ERROR_NONE);

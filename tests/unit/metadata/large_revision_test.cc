@@ -15,7 +15,7 @@ class LargeRevisionTest : public TenantWorld {
   LargeRevisionTest() {
     EXPECT_EQ(GrantLease(7), v1::TENANT_ERROR_NONE);
     Fill(100, 7);
-    rules_.slice = 10;
+    slice_ = 10;
   }
 
   void OpenDeletion() {
@@ -78,7 +78,7 @@ TEST_F(LargeRevisionTest, LongKeysMakeSmallerSlices) {
 }
 
 TEST_F(LargeRevisionTest, ALeaseAndADeletionHaveNoLimit) {
-  rules_.slice = 2'000;
+  slice_ = 2'000;
   Fill(50'001, 7);
   EXPECT_EQ(Delete("k", "l"), v1::TENANT_ERROR_NONE);
   EXPECT_TRUE(keyspace().keys().empty());

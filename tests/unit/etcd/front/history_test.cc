@@ -20,7 +20,7 @@ namespace {
 class HistoryTest : public TenantWorld, public ::testing::WithParamInterface<uint64_t> {
  protected:
   // With two of the seeds, many revisions take several records.
-  HistoryTest() { rules_.slice = static_cast<int32_t>(GetParam()) - 1; }
+  HistoryTest() { slice_ = static_cast<int32_t>(GetParam()) - 1; }
 
   struct Version {
     std::string value;
