@@ -178,6 +178,11 @@ void TenantDuty::HandleLeases(Now now, const v1::ReadBarrierRequest& request,
 
 absl::Status TenantDuty::Admit(Now now, const CommandRequest& command,
                                const std::vector<v1::MetadataRecord>& records) {
+  // The first step has admitted an import's users, and a refusal now would leave the tenant down.
+  if (const auto* import = std::get_if<v1::ImportTenantRequest>(&command);
+      import != nullptr && import->has_finish()) {
+    return absl::OkStatus();
+  }
   UpdateRoom(now.now);
   const MetadataImage& image = *plan_.latest();
   if (const v1::ImportTenantRequest* import = FindImportBegin(command)) {
