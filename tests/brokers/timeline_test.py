@@ -24,7 +24,7 @@ class TimelineTest(unittest.TestCase):
         self.quorum = self.enterContext(Quorum(BIN, flags=flags))
         self.brokers = [self.quorum.spawn(BIN / "demo_broker", "--id", str(id), "--endpoints", self.quorum.endpoints)
                         for id in (7, 8)]
-        wait_for(lambda: len(re.findall(r"^\d+ +active", self.quorum.ctl_text("broker", "list"), re.MULTILINE)) == 2)
+        wait_for(lambda: self.quorum.ctl_text("broker", "list").count(" active ") == 2)
 
     def test_kvorumctl_prints_each_step_in_order(self):
         output = self.quorum.ctl_text("topic", "create", "orders", "--wait", "applied", "--timeline")
