@@ -1146,8 +1146,10 @@ type FetchRequest struct {
 	AsksToVote     bool          `protobuf:"varint,13,opt,name=asks_to_vote,json=asksToVote,proto3" json:"asks_to_vote,omitempty"`           // as in KafkaProfile, for a requester that has none
 	Loading        bool          `protobuf:"varint,14,opt,name=loading,proto3" json:"loading,omitempty"`                                     // as in ReplicaStatus
 	MemoryCapacity int64         `protobuf:"varint,20,opt,name=memory_capacity,json=memoryCapacity,proto3" json:"memory_capacity,omitempty"` // the bytes of data that the requester can hold; 0: unknown
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The bytes that the requester's disk has above its reserve. It is only set while that is low.
+	SpareDisk     *int64 `protobuf:"varint,21,opt,name=spare_disk,json=spareDisk,proto3,oneof" json:"spare_disk,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FetchRequest) Reset() {
@@ -1281,6 +1283,13 @@ func (x *FetchRequest) GetLoading() bool {
 func (x *FetchRequest) GetMemoryCapacity() int64 {
 	if x != nil {
 		return x.MemoryCapacity
+	}
+	return 0
+}
+
+func (x *FetchRequest) GetSpareDisk() int64 {
+	if x != nil && x.SpareDisk != nil {
+		return *x.SpareDisk
 	}
 	return 0
 }
@@ -1984,7 +1993,7 @@ const file_kvorum_v1_raft_proto_rawDesc = "" +
 	"\x14preferred_candidates\x18\x03 \x03(\v2\x15.kvorum.v1.ReplicaKeyR\x13preferredCandidates\x12\x1a\n" +
 	"\btransfer\x18\x04 \x01(\bR\btransfer\"O\n" +
 	"\x16EndQuorumEpochResponse\x125\n" +
-	"\x06header\x18\x01 \x01(\v2\x1d.kvorum.v1.RaftResponseHeaderR\x06header\"\xd8\x04\n" +
+	"\x06header\x18\x01 \x01(\v2\x1d.kvorum.v1.RaftResponseHeaderR\x06header\"\x8b\x05\n" +
 	"\fFetchRequest\x124\n" +
 	"\x06header\x18\x01 \x01(\v2\x1c.kvorum.v1.RaftRequestHeaderR\x06header\x120\n" +
 	"\x14current_leader_epoch\x18\x02 \x01(\x05R\x12currentLeaderEpoch\x12!\n" +
@@ -2002,7 +2011,10 @@ const file_kvorum_v1_raft_proto_rawDesc = "" +
 	"\fasks_to_vote\x18\r \x01(\bR\n" +
 	"asksToVote\x12\x18\n" +
 	"\aloading\x18\x0e \x01(\bR\aloading\x12'\n" +
-	"\x0fmemory_capacity\x18\x14 \x01(\x03R\x0ememoryCapacity\"\xa7\x01\n" +
+	"\x0fmemory_capacity\x18\x14 \x01(\x03R\x0ememoryCapacity\x12\"\n" +
+	"\n" +
+	"spare_disk\x18\x15 \x01(\x03H\x00R\tspareDisk\x88\x01\x01B\r\n" +
+	"\v_spare_disk\"\xa7\x01\n" +
 	"\fKafkaProfile\x12!\n" +
 	"\fdirectory_id\x18\x01 \x01(\fR\vdirectoryId\x12,\n" +
 	"\x12static_voters_hash\x18\x02 \x01(\x06R\x10staticVotersHash\x12 \n" +
@@ -2197,6 +2209,7 @@ func file_kvorum_v1_raft_proto_init() {
 	file_kvorum_v1_common_proto_init()
 	file_kvorum_v1_quorum_proto_init()
 	file_kvorum_v1_tenant_write_proto_init()
+	file_kvorum_v1_raft_proto_msgTypes[14].OneofWrappers = []any{}
 	file_kvorum_v1_raft_proto_msgTypes[16].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -2014,17 +2014,80 @@ func (x *TenantInfo_Binding) GetIterations() int32 {
 	return 0
 }
 
-type ImportTenantRequest_Begin struct {
+type ImportTenantRequest_Size struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Revision      int64                  `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"` // of the file
-	Replace       bool                   `protobuf:"varint,2,opt,name=replace,proto3" json:"replace,omitempty"`   // without it, a serving tenant must have no key and no lease
+	Bytes         uint64                 `protobuf:"varint,1,opt,name=bytes,proto3" json:"bytes,omitempty"` // of the keys, as they count towards TenantLimits.max_bytes
+	KeyCount      uint64                 `protobuf:"varint,2,opt,name=key_count,json=keyCount,proto3" json:"key_count,omitempty"`
+	LeaseCount    uint64                 `protobuf:"varint,3,opt,name=lease_count,json=leaseCount,proto3" json:"lease_count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportTenantRequest_Size) Reset() {
+	*x = ImportTenantRequest_Size{}
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportTenantRequest_Size) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportTenantRequest_Size) ProtoMessage() {}
+
+func (x *ImportTenantRequest_Size) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportTenantRequest_Size.ProtoReflect.Descriptor instead.
+func (*ImportTenantRequest_Size) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{10, 0}
+}
+
+func (x *ImportTenantRequest_Size) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *ImportTenantRequest_Size) GetKeyCount() uint64 {
+	if x != nil {
+		return x.KeyCount
+	}
+	return 0
+}
+
+func (x *ImportTenantRequest_Size) GetLeaseCount() uint64 {
+	if x != nil {
+		return x.LeaseCount
+	}
+	return 0
+}
+
+type ImportTenantRequest_Begin struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Revision int64                  `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"` // of the file
+	Replace  bool                   `protobuf:"varint,2,opt,name=replace,proto3" json:"replace,omitempty"`   // without it, a serving tenant must have no key and no lease
+	// Of all content. The leader reserves memory for it, or refuses before it deletes anything.
+	// Without it, a later step can be refused.
+	Size          *ImportTenantRequest_Size `protobuf:"bytes,10,opt,name=size,proto3" json:"size,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImportTenantRequest_Begin) Reset() {
 	*x = ImportTenantRequest_Begin{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[21]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2036,7 +2099,7 @@ func (x *ImportTenantRequest_Begin) String() string {
 func (*ImportTenantRequest_Begin) ProtoMessage() {}
 
 func (x *ImportTenantRequest_Begin) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[21]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2049,7 +2112,7 @@ func (x *ImportTenantRequest_Begin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportTenantRequest_Begin.ProtoReflect.Descriptor instead.
 func (*ImportTenantRequest_Begin) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{10, 0}
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{10, 1}
 }
 
 func (x *ImportTenantRequest_Begin) GetRevision() int64 {
@@ -2066,6 +2129,13 @@ func (x *ImportTenantRequest_Begin) GetReplace() bool {
 	return false
 }
 
+func (x *ImportTenantRequest_Begin) GetSize() *ImportTenantRequest_Size {
+	if x != nil {
+		return x.Size
+	}
+	return nil
+}
+
 // At most 10,000 items and 3.5 MiB. Sending a step again changes nothing.
 type ImportTenantRequest_Content struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2077,7 +2147,7 @@ type ImportTenantRequest_Content struct {
 
 func (x *ImportTenantRequest_Content) Reset() {
 	*x = ImportTenantRequest_Content{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[22]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2089,7 +2159,7 @@ func (x *ImportTenantRequest_Content) String() string {
 func (*ImportTenantRequest_Content) ProtoMessage() {}
 
 func (x *ImportTenantRequest_Content) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[22]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2102,7 +2172,7 @@ func (x *ImportTenantRequest_Content) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportTenantRequest_Content.ProtoReflect.Descriptor instead.
 func (*ImportTenantRequest_Content) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{10, 1}
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{10, 2}
 }
 
 func (x *ImportTenantRequest_Content) GetLeases() []*TenantLeaseRecord {
@@ -2129,7 +2199,7 @@ type ImportTenantRequest_Finish struct {
 
 func (x *ImportTenantRequest_Finish) Reset() {
 	*x = ImportTenantRequest_Finish{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[23]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2141,7 +2211,7 @@ func (x *ImportTenantRequest_Finish) String() string {
 func (*ImportTenantRequest_Finish) ProtoMessage() {}
 
 func (x *ImportTenantRequest_Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[23]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2154,7 +2224,7 @@ func (x *ImportTenantRequest_Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportTenantRequest_Finish.ProtoReflect.Descriptor instead.
 func (*ImportTenantRequest_Finish) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{10, 2}
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{10, 3}
 }
 
 func (x *ImportTenantRequest_Finish) GetKeyCount() int64 {
@@ -2181,7 +2251,7 @@ type ImportTenantRequest_Users struct {
 
 func (x *ImportTenantRequest_Users) Reset() {
 	*x = ImportTenantRequest_Users{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[24]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2193,7 +2263,7 @@ func (x *ImportTenantRequest_Users) String() string {
 func (*ImportTenantRequest_Users) ProtoMessage() {}
 
 func (x *ImportTenantRequest_Users) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[24]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2206,7 +2276,7 @@ func (x *ImportTenantRequest_Users) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportTenantRequest_Users.ProtoReflect.Descriptor instead.
 func (*ImportTenantRequest_Users) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{10, 3}
+	return file_kvorum_v1_tenant_proto_rawDescGZIP(), []int{10, 4}
 }
 
 func (x *ImportTenantRequest_Users) GetUsers() []*TenantBinding {
@@ -2233,7 +2303,7 @@ type ReadTenantResponse_Size struct {
 
 func (x *ReadTenantResponse_Size) Reset() {
 	*x = ReadTenantResponse_Size{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[25]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2245,7 +2315,7 @@ func (x *ReadTenantResponse_Size) String() string {
 func (*ReadTenantResponse_Size) ProtoMessage() {}
 
 func (x *ReadTenantResponse_Size) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[25]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2289,7 +2359,7 @@ type ReadTenantResponse_Difference struct {
 
 func (x *ReadTenantResponse_Difference) Reset() {
 	*x = ReadTenantResponse_Difference{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[26]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2301,7 +2371,7 @@ func (x *ReadTenantResponse_Difference) String() string {
 func (*ReadTenantResponse_Difference) ProtoMessage() {}
 
 func (x *ReadTenantResponse_Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[26]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2365,7 +2435,7 @@ type ListTenantChangesResponse_Change struct {
 
 func (x *ListTenantChangesResponse_Change) Reset() {
 	*x = ListTenantChangesResponse_Change{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[27]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2377,7 +2447,7 @@ func (x *ListTenantChangesResponse_Change) String() string {
 func (*ListTenantChangesResponse_Change) ProtoMessage() {}
 
 func (x *ListTenantChangesResponse_Change) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[27]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2439,7 +2509,7 @@ type UndoTenantRequest_Key struct {
 
 func (x *UndoTenantRequest_Key) Reset() {
 	*x = UndoTenantRequest_Key{}
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[28]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2451,7 +2521,7 @@ func (x *UndoTenantRequest_Key) String() string {
 func (*UndoTenantRequest_Key) ProtoMessage() {}
 
 func (x *UndoTenantRequest_Key) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_tenant_proto_msgTypes[28]
+	mi := &file_kvorum_v1_tenant_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2585,7 +2655,7 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x121\n" +
 	"\aoptions\x18\x03 \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\"I\n" +
 	"\x14DeleteTenantResponse\x121\n" +
-	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\"\xb3\a\n" +
+	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\"\xc8\b\n" +
 	"\x13ImportTenantRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
@@ -2599,10 +2669,17 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\x0esaved_settings\x18\t \x01(\v2\x17.kvorum.v1.TenantRecordR\rsavedSettings\x12Q\n" +
 	"\x14file_stranger_access\x18\n" +
 	" \x01(\x0e2\x1f.kvorum.v1.TenantStrangerAccessR\x12fileStrangerAccess\x12'\n" +
-	"\x0fallow_anonymous\x18\v \x01(\bR\x0eallowAnonymous\x1a=\n" +
+	"\x0fallow_anonymous\x18\v \x01(\bR\x0eallowAnonymous\x1aZ\n" +
+	"\x04Size\x12\x14\n" +
+	"\x05bytes\x18\x01 \x01(\x04R\x05bytes\x12\x1b\n" +
+	"\tkey_count\x18\x02 \x01(\x04R\bkeyCount\x12\x1f\n" +
+	"\vlease_count\x18\x03 \x01(\x04R\n" +
+	"leaseCount\x1av\n" +
 	"\x05Begin\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x03R\brevision\x12\x18\n" +
-	"\areplace\x18\x02 \x01(\bR\areplace\x1ai\n" +
+	"\areplace\x18\x02 \x01(\bR\areplace\x127\n" +
+	"\x04size\x18\n" +
+	" \x01(\v2#.kvorum.v1.ImportTenantRequest.SizeR\x04size\x1ai\n" +
 	"\aContent\x124\n" +
 	"\x06leases\x18\x01 \x03(\v2\x1c.kvorum.v1.TenantLeaseRecordR\x06leases\x12(\n" +
 	"\x04keys\x18\x02 \x03(\v2\x14.kvorum.v1.TenantKeyR\x04keys\x1aF\n" +
@@ -2750,7 +2827,7 @@ func file_kvorum_v1_tenant_proto_rawDescGZIP() []byte {
 }
 
 var file_kvorum_v1_tenant_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_kvorum_v1_tenant_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
+var file_kvorum_v1_tenant_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
 var file_kvorum_v1_tenant_proto_goTypes = []any{
 	(TenantStrangerAccess)(0),                  // 0: kvorum.v1.TenantStrangerAccess
 	(ReadTenantRequest_Content)(0),             // 1: kvorum.v1.ReadTenantRequest.Content
@@ -2776,102 +2853,104 @@ var file_kvorum_v1_tenant_proto_goTypes = []any{
 	(*UndoTenantRequest)(nil),                  // 21: kvorum.v1.UndoTenantRequest
 	(*UndoTenantResponse)(nil),                 // 22: kvorum.v1.UndoTenantResponse
 	(*TenantInfo_Binding)(nil),                 // 23: kvorum.v1.TenantInfo.Binding
-	(*ImportTenantRequest_Begin)(nil),          // 24: kvorum.v1.ImportTenantRequest.Begin
-	(*ImportTenantRequest_Content)(nil),        // 25: kvorum.v1.ImportTenantRequest.Content
-	(*ImportTenantRequest_Finish)(nil),         // 26: kvorum.v1.ImportTenantRequest.Finish
-	(*ImportTenantRequest_Users)(nil),          // 27: kvorum.v1.ImportTenantRequest.Users
-	(*ReadTenantResponse_Size)(nil),            // 28: kvorum.v1.ReadTenantResponse.Size
-	(*ReadTenantResponse_Difference)(nil),      // 29: kvorum.v1.ReadTenantResponse.Difference
-	(*ListTenantChangesResponse_Change)(nil),   // 30: kvorum.v1.ListTenantChangesResponse.Change
-	(*UndoTenantRequest_Key)(nil),              // 31: kvorum.v1.UndoTenantRequest.Key
-	(*TenantBinding_Password)(nil),             // 32: kvorum.v1.TenantBinding.Password
-	(TenantState)(0),                           // 33: kvorum.v1.TenantState
-	(*TenantBinding)(nil),                      // 34: kvorum.v1.TenantBinding
-	(*WriteOptions)(nil),                       // 35: kvorum.v1.WriteOptions
-	(*ResponseHeader)(nil),                     // 36: kvorum.v1.ResponseHeader
-	(*TenantRecord)(nil),                       // 37: kvorum.v1.TenantRecord
-	(*ReadOptions)(nil),                        // 38: kvorum.v1.ReadOptions
-	(*TenantKey)(nil),                          // 39: kvorum.v1.TenantKey
-	(*TenantLeaseRecord)(nil),                  // 40: kvorum.v1.TenantLeaseRecord
-	(*TenantRole)(nil),                         // 41: kvorum.v1.TenantRole
-	(*TenantOrigin)(nil),                       // 42: kvorum.v1.TenantOrigin
+	(*ImportTenantRequest_Size)(nil),           // 24: kvorum.v1.ImportTenantRequest.Size
+	(*ImportTenantRequest_Begin)(nil),          // 25: kvorum.v1.ImportTenantRequest.Begin
+	(*ImportTenantRequest_Content)(nil),        // 26: kvorum.v1.ImportTenantRequest.Content
+	(*ImportTenantRequest_Finish)(nil),         // 27: kvorum.v1.ImportTenantRequest.Finish
+	(*ImportTenantRequest_Users)(nil),          // 28: kvorum.v1.ImportTenantRequest.Users
+	(*ReadTenantResponse_Size)(nil),            // 29: kvorum.v1.ReadTenantResponse.Size
+	(*ReadTenantResponse_Difference)(nil),      // 30: kvorum.v1.ReadTenantResponse.Difference
+	(*ListTenantChangesResponse_Change)(nil),   // 31: kvorum.v1.ListTenantChangesResponse.Change
+	(*UndoTenantRequest_Key)(nil),              // 32: kvorum.v1.UndoTenantRequest.Key
+	(*TenantBinding_Password)(nil),             // 33: kvorum.v1.TenantBinding.Password
+	(TenantState)(0),                           // 34: kvorum.v1.TenantState
+	(*TenantBinding)(nil),                      // 35: kvorum.v1.TenantBinding
+	(*WriteOptions)(nil),                       // 36: kvorum.v1.WriteOptions
+	(*ResponseHeader)(nil),                     // 37: kvorum.v1.ResponseHeader
+	(*TenantRecord)(nil),                       // 38: kvorum.v1.TenantRecord
+	(*ReadOptions)(nil),                        // 39: kvorum.v1.ReadOptions
+	(*TenantKey)(nil),                          // 40: kvorum.v1.TenantKey
+	(*TenantLeaseRecord)(nil),                  // 41: kvorum.v1.TenantLeaseRecord
+	(*TenantRole)(nil),                         // 42: kvorum.v1.TenantRole
+	(*TenantOrigin)(nil),                       // 43: kvorum.v1.TenantOrigin
 }
 var file_kvorum_v1_tenant_proto_depIdxs = []int32{
-	32, // 0: kvorum.v1.TenantBindingChange.password:type_name -> kvorum.v1.TenantBinding.Password
-	33, // 1: kvorum.v1.TenantInfo.state:type_name -> kvorum.v1.TenantState
+	33, // 0: kvorum.v1.TenantBindingChange.password:type_name -> kvorum.v1.TenantBinding.Password
+	34, // 1: kvorum.v1.TenantInfo.state:type_name -> kvorum.v1.TenantState
 	3,  // 2: kvorum.v1.TenantInfo.limits:type_name -> kvorum.v1.TenantLimits
 	23, // 3: kvorum.v1.TenantInfo.bindings:type_name -> kvorum.v1.TenantInfo.Binding
 	4,  // 4: kvorum.v1.TenantInfo.port:type_name -> kvorum.v1.TenantPort
 	0,  // 5: kvorum.v1.TenantInfo.stranger_access:type_name -> kvorum.v1.TenantStrangerAccess
 	3,  // 6: kvorum.v1.CreateTenantRequest.limits:type_name -> kvorum.v1.TenantLimits
-	34, // 7: kvorum.v1.CreateTenantRequest.bindings:type_name -> kvorum.v1.TenantBinding
-	35, // 8: kvorum.v1.CreateTenantRequest.options:type_name -> kvorum.v1.WriteOptions
+	35, // 7: kvorum.v1.CreateTenantRequest.bindings:type_name -> kvorum.v1.TenantBinding
+	36, // 8: kvorum.v1.CreateTenantRequest.options:type_name -> kvorum.v1.WriteOptions
 	4,  // 9: kvorum.v1.CreateTenantRequest.port:type_name -> kvorum.v1.TenantPort
 	5,  // 10: kvorum.v1.CreateTenantRequest.changes:type_name -> kvorum.v1.TenantBindingChange
-	36, // 11: kvorum.v1.CreateTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	37, // 11: kvorum.v1.CreateTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
 	6,  // 12: kvorum.v1.CreateTenantResponse.tenant:type_name -> kvorum.v1.TenantInfo
 	3,  // 13: kvorum.v1.AlterTenantRequest.limits:type_name -> kvorum.v1.TenantLimits
-	34, // 14: kvorum.v1.AlterTenantRequest.bind:type_name -> kvorum.v1.TenantBinding
-	35, // 15: kvorum.v1.AlterTenantRequest.options:type_name -> kvorum.v1.WriteOptions
+	35, // 14: kvorum.v1.AlterTenantRequest.bind:type_name -> kvorum.v1.TenantBinding
+	36, // 15: kvorum.v1.AlterTenantRequest.options:type_name -> kvorum.v1.WriteOptions
 	4,  // 16: kvorum.v1.AlterTenantRequest.port:type_name -> kvorum.v1.TenantPort
 	5,  // 17: kvorum.v1.AlterTenantRequest.changes:type_name -> kvorum.v1.TenantBindingChange
-	36, // 18: kvorum.v1.AlterTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	37, // 18: kvorum.v1.AlterTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
 	6,  // 19: kvorum.v1.AlterTenantResponse.tenant:type_name -> kvorum.v1.TenantInfo
-	35, // 20: kvorum.v1.DeleteTenantRequest.options:type_name -> kvorum.v1.WriteOptions
-	36, // 21: kvorum.v1.DeleteTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
-	24, // 22: kvorum.v1.ImportTenantRequest.begin:type_name -> kvorum.v1.ImportTenantRequest.Begin
-	25, // 23: kvorum.v1.ImportTenantRequest.content:type_name -> kvorum.v1.ImportTenantRequest.Content
-	26, // 24: kvorum.v1.ImportTenantRequest.finish:type_name -> kvorum.v1.ImportTenantRequest.Finish
-	35, // 25: kvorum.v1.ImportTenantRequest.options:type_name -> kvorum.v1.WriteOptions
-	27, // 26: kvorum.v1.ImportTenantRequest.users:type_name -> kvorum.v1.ImportTenantRequest.Users
-	37, // 27: kvorum.v1.ImportTenantRequest.saved_settings:type_name -> kvorum.v1.TenantRecord
+	36, // 20: kvorum.v1.DeleteTenantRequest.options:type_name -> kvorum.v1.WriteOptions
+	37, // 21: kvorum.v1.DeleteTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	25, // 22: kvorum.v1.ImportTenantRequest.begin:type_name -> kvorum.v1.ImportTenantRequest.Begin
+	26, // 23: kvorum.v1.ImportTenantRequest.content:type_name -> kvorum.v1.ImportTenantRequest.Content
+	27, // 24: kvorum.v1.ImportTenantRequest.finish:type_name -> kvorum.v1.ImportTenantRequest.Finish
+	36, // 25: kvorum.v1.ImportTenantRequest.options:type_name -> kvorum.v1.WriteOptions
+	28, // 26: kvorum.v1.ImportTenantRequest.users:type_name -> kvorum.v1.ImportTenantRequest.Users
+	38, // 27: kvorum.v1.ImportTenantRequest.saved_settings:type_name -> kvorum.v1.TenantRecord
 	0,  // 28: kvorum.v1.ImportTenantRequest.file_stranger_access:type_name -> kvorum.v1.TenantStrangerAccess
-	36, // 29: kvorum.v1.ImportTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
-	38, // 30: kvorum.v1.ListTenantsRequest.options:type_name -> kvorum.v1.ReadOptions
-	36, // 31: kvorum.v1.ListTenantsResponse.header:type_name -> kvorum.v1.ResponseHeader
+	37, // 29: kvorum.v1.ImportTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	39, // 30: kvorum.v1.ListTenantsRequest.options:type_name -> kvorum.v1.ReadOptions
+	37, // 31: kvorum.v1.ListTenantsResponse.header:type_name -> kvorum.v1.ResponseHeader
 	6,  // 32: kvorum.v1.ListTenantsResponse.tenants:type_name -> kvorum.v1.TenantInfo
-	38, // 33: kvorum.v1.ReadTenantRequest.options:type_name -> kvorum.v1.ReadOptions
+	39, // 33: kvorum.v1.ReadTenantRequest.options:type_name -> kvorum.v1.ReadOptions
 	1,  // 34: kvorum.v1.ReadTenantRequest.content:type_name -> kvorum.v1.ReadTenantRequest.Content
-	36, // 35: kvorum.v1.ReadTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
-	39, // 36: kvorum.v1.ReadTenantResponse.keys:type_name -> kvorum.v1.TenantKey
-	28, // 37: kvorum.v1.ReadTenantResponse.sizes:type_name -> kvorum.v1.ReadTenantResponse.Size
-	40, // 38: kvorum.v1.ReadTenantResponse.leases:type_name -> kvorum.v1.TenantLeaseRecord
-	29, // 39: kvorum.v1.ReadTenantResponse.differences:type_name -> kvorum.v1.ReadTenantResponse.Difference
-	27, // 40: kvorum.v1.ReadTenantResponse.users:type_name -> kvorum.v1.ImportTenantRequest.Users
+	37, // 35: kvorum.v1.ReadTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	40, // 36: kvorum.v1.ReadTenantResponse.keys:type_name -> kvorum.v1.TenantKey
+	29, // 37: kvorum.v1.ReadTenantResponse.sizes:type_name -> kvorum.v1.ReadTenantResponse.Size
+	41, // 38: kvorum.v1.ReadTenantResponse.leases:type_name -> kvorum.v1.TenantLeaseRecord
+	30, // 39: kvorum.v1.ReadTenantResponse.differences:type_name -> kvorum.v1.ReadTenantResponse.Difference
+	28, // 40: kvorum.v1.ReadTenantResponse.users:type_name -> kvorum.v1.ImportTenantRequest.Users
 	0,  // 41: kvorum.v1.ReadTenantResponse.stranger_access:type_name -> kvorum.v1.TenantStrangerAccess
-	38, // 42: kvorum.v1.ListTenantChangesRequest.options:type_name -> kvorum.v1.ReadOptions
-	36, // 43: kvorum.v1.ListTenantChangesResponse.header:type_name -> kvorum.v1.ResponseHeader
-	30, // 44: kvorum.v1.ListTenantChangesResponse.changes:type_name -> kvorum.v1.ListTenantChangesResponse.Change
-	35, // 45: kvorum.v1.UndoTenantRequest.options:type_name -> kvorum.v1.WriteOptions
-	31, // 46: kvorum.v1.UndoTenantRequest.keys:type_name -> kvorum.v1.UndoTenantRequest.Key
-	36, // 47: kvorum.v1.UndoTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
-	40, // 48: kvorum.v1.ImportTenantRequest.Content.leases:type_name -> kvorum.v1.TenantLeaseRecord
-	39, // 49: kvorum.v1.ImportTenantRequest.Content.keys:type_name -> kvorum.v1.TenantKey
-	34, // 50: kvorum.v1.ImportTenantRequest.Users.users:type_name -> kvorum.v1.TenantBinding
-	41, // 51: kvorum.v1.ImportTenantRequest.Users.roles:type_name -> kvorum.v1.TenantRole
-	2,  // 52: kvorum.v1.ListTenantChangesResponse.Change.kind:type_name -> kvorum.v1.ListTenantChangesResponse.Change.Kind
-	42, // 53: kvorum.v1.ListTenantChangesResponse.Change.origin:type_name -> kvorum.v1.TenantOrigin
-	7,  // 54: kvorum.v1.TenantService.CreateTenant:input_type -> kvorum.v1.CreateTenantRequest
-	9,  // 55: kvorum.v1.TenantService.AlterTenant:input_type -> kvorum.v1.AlterTenantRequest
-	11, // 56: kvorum.v1.TenantService.DeleteTenant:input_type -> kvorum.v1.DeleteTenantRequest
-	13, // 57: kvorum.v1.TenantService.ImportTenant:input_type -> kvorum.v1.ImportTenantRequest
-	15, // 58: kvorum.v1.TenantService.ListTenants:input_type -> kvorum.v1.ListTenantsRequest
-	17, // 59: kvorum.v1.TenantService.ReadTenant:input_type -> kvorum.v1.ReadTenantRequest
-	19, // 60: kvorum.v1.TenantService.ListTenantChanges:input_type -> kvorum.v1.ListTenantChangesRequest
-	21, // 61: kvorum.v1.TenantService.UndoTenant:input_type -> kvorum.v1.UndoTenantRequest
-	8,  // 62: kvorum.v1.TenantService.CreateTenant:output_type -> kvorum.v1.CreateTenantResponse
-	10, // 63: kvorum.v1.TenantService.AlterTenant:output_type -> kvorum.v1.AlterTenantResponse
-	12, // 64: kvorum.v1.TenantService.DeleteTenant:output_type -> kvorum.v1.DeleteTenantResponse
-	14, // 65: kvorum.v1.TenantService.ImportTenant:output_type -> kvorum.v1.ImportTenantResponse
-	16, // 66: kvorum.v1.TenantService.ListTenants:output_type -> kvorum.v1.ListTenantsResponse
-	18, // 67: kvorum.v1.TenantService.ReadTenant:output_type -> kvorum.v1.ReadTenantResponse
-	20, // 68: kvorum.v1.TenantService.ListTenantChanges:output_type -> kvorum.v1.ListTenantChangesResponse
-	22, // 69: kvorum.v1.TenantService.UndoTenant:output_type -> kvorum.v1.UndoTenantResponse
-	62, // [62:70] is the sub-list for method output_type
-	54, // [54:62] is the sub-list for method input_type
-	54, // [54:54] is the sub-list for extension type_name
-	54, // [54:54] is the sub-list for extension extendee
-	0,  // [0:54] is the sub-list for field type_name
+	39, // 42: kvorum.v1.ListTenantChangesRequest.options:type_name -> kvorum.v1.ReadOptions
+	37, // 43: kvorum.v1.ListTenantChangesResponse.header:type_name -> kvorum.v1.ResponseHeader
+	31, // 44: kvorum.v1.ListTenantChangesResponse.changes:type_name -> kvorum.v1.ListTenantChangesResponse.Change
+	36, // 45: kvorum.v1.UndoTenantRequest.options:type_name -> kvorum.v1.WriteOptions
+	32, // 46: kvorum.v1.UndoTenantRequest.keys:type_name -> kvorum.v1.UndoTenantRequest.Key
+	37, // 47: kvorum.v1.UndoTenantResponse.header:type_name -> kvorum.v1.ResponseHeader
+	24, // 48: kvorum.v1.ImportTenantRequest.Begin.size:type_name -> kvorum.v1.ImportTenantRequest.Size
+	41, // 49: kvorum.v1.ImportTenantRequest.Content.leases:type_name -> kvorum.v1.TenantLeaseRecord
+	40, // 50: kvorum.v1.ImportTenantRequest.Content.keys:type_name -> kvorum.v1.TenantKey
+	35, // 51: kvorum.v1.ImportTenantRequest.Users.users:type_name -> kvorum.v1.TenantBinding
+	42, // 52: kvorum.v1.ImportTenantRequest.Users.roles:type_name -> kvorum.v1.TenantRole
+	2,  // 53: kvorum.v1.ListTenantChangesResponse.Change.kind:type_name -> kvorum.v1.ListTenantChangesResponse.Change.Kind
+	43, // 54: kvorum.v1.ListTenantChangesResponse.Change.origin:type_name -> kvorum.v1.TenantOrigin
+	7,  // 55: kvorum.v1.TenantService.CreateTenant:input_type -> kvorum.v1.CreateTenantRequest
+	9,  // 56: kvorum.v1.TenantService.AlterTenant:input_type -> kvorum.v1.AlterTenantRequest
+	11, // 57: kvorum.v1.TenantService.DeleteTenant:input_type -> kvorum.v1.DeleteTenantRequest
+	13, // 58: kvorum.v1.TenantService.ImportTenant:input_type -> kvorum.v1.ImportTenantRequest
+	15, // 59: kvorum.v1.TenantService.ListTenants:input_type -> kvorum.v1.ListTenantsRequest
+	17, // 60: kvorum.v1.TenantService.ReadTenant:input_type -> kvorum.v1.ReadTenantRequest
+	19, // 61: kvorum.v1.TenantService.ListTenantChanges:input_type -> kvorum.v1.ListTenantChangesRequest
+	21, // 62: kvorum.v1.TenantService.UndoTenant:input_type -> kvorum.v1.UndoTenantRequest
+	8,  // 63: kvorum.v1.TenantService.CreateTenant:output_type -> kvorum.v1.CreateTenantResponse
+	10, // 64: kvorum.v1.TenantService.AlterTenant:output_type -> kvorum.v1.AlterTenantResponse
+	12, // 65: kvorum.v1.TenantService.DeleteTenant:output_type -> kvorum.v1.DeleteTenantResponse
+	14, // 66: kvorum.v1.TenantService.ImportTenant:output_type -> kvorum.v1.ImportTenantResponse
+	16, // 67: kvorum.v1.TenantService.ListTenants:output_type -> kvorum.v1.ListTenantsResponse
+	18, // 68: kvorum.v1.TenantService.ReadTenant:output_type -> kvorum.v1.ReadTenantResponse
+	20, // 69: kvorum.v1.TenantService.ListTenantChanges:output_type -> kvorum.v1.ListTenantChangesResponse
+	22, // 70: kvorum.v1.TenantService.UndoTenant:output_type -> kvorum.v1.UndoTenantResponse
+	63, // [63:71] is the sub-list for method output_type
+	55, // [55:63] is the sub-list for method input_type
+	55, // [55:55] is the sub-list for extension type_name
+	55, // [55:55] is the sub-list for extension extendee
+	0,  // [0:55] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_tenant_proto_init() }
@@ -2898,7 +2977,7 @@ func file_kvorum_v1_tenant_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_tenant_proto_rawDesc), len(file_kvorum_v1_tenant_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   29,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
