@@ -30,7 +30,7 @@ func TestImportBeyondTheMemoryDeletesNothing(t *testing.T) {
 	other := addOpenTenant(c, "other")
 	ok(other.Put(ctx, "kept", "value"))(t)
 
-	requireCtl(t, c, 7, `needs 7\.\d MiB more memory`, "tenant", "import", "other", file, "--replace", "--yes")
+	requireCtl(t, c, 4, `needs 7\.\d MiB more memory`, "tenant", "import", "other", file, "--replace", "--yes")
 	requireEqual(t, "kept keys", ok(other.Get(ctx, "kept"))(t).Count, 1)
 	c.Ctl("tenant", "import", cluster.Tenant, file, "--replace", "--yes")
 }
