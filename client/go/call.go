@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
@@ -136,7 +136,7 @@ func (c *call) prepare(ctx context.Context, request any) error {
 		if c.deduplicated = write.GetOptions(); c.deduplicated == nil {
 			c.deduplicated = message.Mutable(fields.ByName("options")).Message().Interface().(*v1.WriteOptions)
 		}
-		c.deduplicated.RequestId = cmp.Or(c.deduplicated.RequestId, uuid.NewString())
+		c.deduplicated.RequestId = cmp.Or(c.deduplicated.RequestId, uuid.New().String())
 		if ms := c.deduplicated.FirstAttemptAgeMs; ms != nil {
 			c.firstLost = time.Now().Add(-time.Duration(*ms) * time.Millisecond)
 		}

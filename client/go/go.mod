@@ -3,7 +3,6 @@ module kvorum.invalid/kvorum.git/client/go
 go 1.27.0
 
 require (
-	github.com/google/uuid v1.6.0
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20261221170044-6871568f69e5
 	google.golang.org/grpc v1.86.0
 	google.golang.org/protobuf v1.36.12
