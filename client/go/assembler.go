@@ -9,12 +9,13 @@ import (
 
 // update is a complete snapshot or commit.
 type update struct {
-	isSnapshot   bool
-	mayBeStale   bool // a snapshot that no leader has confirmed
-	hasLeftScope bool
-	records      []*v1.MetadataRecord
-	offsets      []int64 // of a commit's records, on a filtered stream
-	position     *v1.Position
+	isSnapshot bool
+	mayBeStale bool // a snapshot that no leader has confirmed
+	leftScope  []*v1.LeftScope
+	from       int64 // the first offset of a commit
+	records    []*v1.MetadataRecord
+	offsets    []int64 // of a commit's records, on a filtered stream
+	position   *v1.Position
 }
 
 // assembler joins the parts of snapshots and commits, and checks that they follow each other.
@@ -89,7 +90,7 @@ func (a *assembler) addPart(part *v1.Commit) (*update, error) {
 	}
 	a.pending.records = append(a.pending.records, part.Records...)
 	a.pending.offsets = append(a.pending.offsets, part.Offsets...)
-	a.pending.hasLeftScope = a.pending.hasLeftScope || len(part.LeftScope) > 0
+	a.pending.leftScope, a.pending.from = append(a.pending.leftScope, part.LeftScope...), part.From
 	if a.nextPart++; a.nextPart < part.PartCount {
 		return nil, nil
 	}

@@ -3,10 +3,7 @@ package kvorum
 import (
 	"context"
 	"errors"
-	"fmt"
 	"hash/crc32"
-	"net"
-	"strings"
 	"sync"
 
 	v1 "kvorum.invalid/kvorum.git/client/go/kvorumv1"
@@ -105,10 +102,7 @@ func (r *Router) apply(next *update) {
 	for _, record := range next.records {
 		switch record := record.Record.(type) {
 		case *v1.MetadataRecord_RegisterBroker:
-			if broker := record.RegisterBroker; len(broker.Endpoints) > 0 {
-				first := broker.Endpoints[0]
-				r.addresses[broker.BrokerId] = net.JoinHostPort(strings.Trim(first.Host, "[]"), fmt.Sprint(first.Port))
-			}
+			r.addresses[record.RegisterBroker.BrokerId] = firstAddress(record.RegisterBroker.Endpoints)
 		case *v1.MetadataRecord_UnregisterBroker:
 			delete(r.addresses, record.UnregisterBroker.BrokerId)
 		case *v1.MetadataRecord_Partition:

@@ -25,6 +25,7 @@ type subscription struct {
 	assembler
 	client    *Client
 	name      string
+	brokerID  *int32
 	filter    *v1.SubscribeFilter
 	deliver   func(*update) bool
 	start     streamStart
@@ -72,7 +73,7 @@ func (s *subscription) run(ctx context.Context) error {
 
 func (s *subscription) nextRequest(address string) *v1.SubscribeRequest {
 	request := &v1.SubscribeRequest{ClusterId: s.client.config.ClusterID, SubscriberId: s.name, Filter: s.filter,
-		SkipEmptyCommits: len(s.filter.GetEntries()) > 0}
+		BrokerId: s.brokerID, SkipEmptyCommits: len(s.filter.GetEntries()) > 0}
 	if s.position != nil {
 		request.ResumeFrom, request.ResumeFilterId = s.position, s.filterID
 		request.ResumeAnyFilter = s.refusesSnapshots && s.filterID == 0
@@ -136,7 +137,7 @@ func (s *subscription) apply(response *v1.SubscribeResponse) error {
 			s.start, s.filterID = streamStart{}, s.hello.FilterId
 		}
 		s.isHealthy = s.isHealthy || (s.isLive && message.GetBookmark() != nil)
-		if whole != nil && (s.deliversEmpty || whole.isSnapshot || whole.hasLeftScope || len(whole.records) > 0) && !s.deliver(whole) {
+		if whole != nil && (s.deliversEmpty || whole.isSnapshot || len(whole.leftScope) > 0 || len(whole.records) > 0) && !s.deliver(whole) {
 			return errReaderDone
 		}
 	}
