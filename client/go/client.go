@@ -1,6 +1,6 @@
-// Package kvorum is the Go client of Kvorum. It has entries, watches, sessions and locks, and it
-// serves and routes the partitions of exclusive topics. A [Client] is also the connection for the
-// generated stubs in kvorumv1.
+// Package kvorum is the Go client of Kvorum. It has entries, watches, sessions and locks. It follows
+// the metadata, runs the brokers of replicated topics, and serves and routes the partitions of
+// exclusive topics. A [Client] is also the connection for the generated stubs in kvorumv1.
 //
 // All types except [Transaction] are safe for concurrent use.
 package kvorum

@@ -55,11 +55,10 @@ type Node struct {
 
 // NewNode checks config and returns a node, which does nothing until [Node.Serve].
 func (c *Client) NewNode(config NodeConfig) (*Node, error) {
-	host, portText, _ := net.SplitHostPort(config.Address)
-	port, err := strconv.ParseUint(portText, 10, 16)
+	endpoint, err := c.nodeEndpoint(config.Address)
 	switch {
-	case err != nil || host == "" || port == 0:
-		return nil, invalidArgument("the node's address '%s' is not host:port", config.Address)
+	case err != nil:
+		return nil, err
 	case len(config.Topics) == 0:
 		return nil, invalidArgument("the node has no topics; name the exclusive topics that it serves")
 	case min(config.Lease, config.PrepareTimeout, config.StopTimeout) < 0:
@@ -69,10 +68,6 @@ func (c *Client) NewNode(config NodeConfig) (*Node, error) {
 	case len(config.Witness) > maxSocketPath || strings.ContainsRune(config.Witness, 0):
 		return nil, invalidArgument("the witness's path must have at most %d bytes, and no NUL", maxSocketPath)
 	}
-	if net.ParseIP(host).IsUnspecified() {
-		c.config.Logger.Warn("kvorum: the node's address is a wildcard; give it one that its callers can reach",
-			"address", config.Address)
-	}
 	if config.Name == "" {
 		config.Name, _ = os.Hostname() // a name is optional
 	}
@@ -80,8 +75,20 @@ func (c *Client) NewNode(config NodeConfig) (*Node, error) {
 	config.Lease = cmp.Or(config.Lease, 9*time.Second)
 	config.PrepareTimeout = cmp.Or(config.PrepareTimeout, 5*time.Minute)
 	config.StopTimeout = cmp.Or(config.StopTimeout, 15*time.Second)
-	return &Node{client: c, config: config, table: newShardTable(config, c.config.Logger),
-		endpoint: &v1.Endpoint{Name: "SERVICE", Host: host, Port: uint32(port)}}, nil
+	return &Node{client: c, config: config, table: newShardTable(config, c.config.Logger), endpoint: endpoint}, nil
+}
+
+func (c *Client) nodeEndpoint(address string) (*v1.Endpoint, error) {
+	host, portText, _ := net.SplitHostPort(address)
+	port, err := strconv.ParseUint(portText, 10, 16)
+	if err != nil || host == "" || port == 0 {
+		return nil, invalidArgument("the node's address '%s' is not host:port", address)
+	}
+	if net.ParseIP(host).IsUnspecified() {
+		c.config.Logger.Warn("kvorum: the node's address is a wildcard; give it one that its callers can reach",
+			"address", address)
+	}
+	return &v1.Endpoint{Name: "SERVICE", Host: host, Port: uint32(port)}, nil
 }
 
 // Serve runs handler for each shard that the node is given, and waits through outages. When ctx

@@ -10,6 +10,7 @@ endfunction()
 
 go_test(go_library_test go/library_test.py)
 go_test(go_scenarios_test brokers/compiled_scenarios_test.py go_scenario_steps)
+go_test(broker_go_test brokers/broker_test.py ${bin}/go_small_broker)
 go_test(node_go_test partitions/node_test.py go)
 go_test(node_witness_go_test partitions/node_witness_test.py go)
 go_test(claim_replay_go_test partitions/claim_replay_test.py go)

@@ -6,7 +6,7 @@ bin=$(realpath "$1")
 # shellcheck source=tests/go/environment.sh
 source "$(dirname "$0")/environment.sh"
 
-for program in failure_driver node_driver scenario_steps store_driver; do
+for program in failure_driver node_driver scenario_steps small_broker store_driver; do
     go build -race -o "$bin/go_$program" "../../tests/go/$program.go"
 done
 go test -race -vet=off -c -o "$bin/go_library_test"

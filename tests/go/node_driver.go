@@ -1,4 +1,4 @@
-// Runs the Go library's node for ../partitions/fleet.py, which describes the protocol.
+// Runs the Go library's nodes for ../partitions/fleet.py, which describes the protocol.
 package main
 
 import (
@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"net"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -56,8 +57,54 @@ func (e *entries) run(words []string) (err error) {
 	return err
 }
 
+// counters runs the commands of the ReplicatedNode.
+type counters struct {
+	*kvorum.ReplicatedNode
+	open sync.Map // the leader epochs of the running handlers, by partition
+}
+
+func (c *counters) lead(ctx context.Context, lead *kvorum.Leadership) error {
+	fmt.Println("gained counters", lead.Partition, lead.Epoch, monotonic())
+	c.open.Store(lead.Partition, lead.Epoch)
+	<-ctx.Done()
+	c.open.Delete(lead.Partition)
+	fmt.Println("lost counters", lead.Partition, lead.Epoch, monotonic())
+	return nil
+}
+
+// token returns -1 unless the partition's handler has announced its leadership.
+func (c *counters) token(partition int32) int64 {
+	epoch, _ := c.open.Load(partition)
+	if lead := c.Leadership("counters", partition); lead != nil && epoch == lead.Epoch {
+		return int64(lead.Epoch)
+	}
+	return -1
+}
+
+func (c *counters) report(report string, partition, token, follower int32, epoch int64) (result []any) {
+	lead := c.Leadership("counters", partition)
+	if lead == nil || lead.Epoch != token {
+		return nil
+	}
+	switch report {
+	case "caught-up":
+		lead.CaughtUp(follower, epoch)
+	case "lagging":
+		lead.Lagging(follower)
+	case "recovered":
+		lead.Recovered()
+	}
+	required, _ := lead.RequiredReplicas()
+	for _, id := range required {
+		result = append(result, id)
+	}
+	return result
+}
+
 type driver struct {
 	entries  entries
+	counters counters
+	failures sync.Map // its keys are the errors of the nodes
 	node     *kvorum.Node
 	router   func() (*kvorum.Router, error)
 	traits   string
@@ -163,10 +210,24 @@ func (d *driver) answer(words []string) (result []any) {
 		result = append(result, monotonic())
 		for partition := range int32(number(words[2])) {
 			token := int64(-1)
-			if shard := d.node.Shard(words[1], partition); shard != nil {
+			if words[1] == "counters" {
+				token = d.counters.token(partition)
+			} else if shard := d.node.Shard(words[1], partition); shard != nil {
 				token = shard.Token()
 			}
 			result = append(result, token)
+		}
+	case "required", "caught-up", "lagging", "recovered":
+		return d.counters.report(words[0], int32(number(words[1])), int32(number(words[2])), int32(number(words[3])),
+			int64(number(words[4])))
+	case "guard":
+		guard := d.counters.Leadership("counters", 0).Guard().GetPartitionLeader()
+		return []any{guard.TopicId, guard.PartitionIndex, guard.LeaderEpoch}
+	case "epoch":
+		return []any{d.counters.Epoch()}
+	case "errors":
+		for failure := range d.failures.Range {
+			result = append(result, failure)
 		}
 	case "route":
 		router, err := d.router()
@@ -204,6 +265,12 @@ func (d *driver) answer(words []string) (result []any) {
 	return result
 }
 
+func (d *driver) noteEnd(err error) {
+	if err != nil {
+		d.failures.Store(err.Error(), nil)
+	}
+}
+
 func main() {
 	id, port, endpoints, traits := os.Args[1], os.Args[2], os.Args[3], os.Args[5]
 	lease := time.Duration(number(os.Args[4])) * time.Millisecond
@@ -216,10 +283,16 @@ func main() {
 		Topics: []string{"shards"}, Lease: lease, PrepareTimeout: lease, StopTimeout: lease,
 		Capacity: capacity, Witness: os.Getenv("NODE_WITNESS")})
 	check(err)
+	listener, err := net.Listen("tcp", "127.0.0.1:"+port)
+	check(err)
+	defer listener.Close()
+	replicated, err := client.NewReplicatedNode(kvorum.ReplicatedNodeConfig{ID: int32(number(id) + 100),
+		Address: "127.0.0.1:" + port, Topics: []string{"counters"}})
+	check(err)
 	plain, err := grpc.NewClient(strings.Split(endpoints, ",")[0], grpc.WithTransportCredentials(insecure.NewCredentials()))
 	check(err)
 	ctx, stop := context.WithCancel(context.Background())
-	d := &driver{node: node, traits: traits, changed: sync.NewCond(&sync.Mutex{}),
+	d := &driver{node: node, counters: counters{ReplicatedNode: replicated}, traits: traits, changed: sync.NewCond(&sync.Mutex{}),
 		entries:  entries{client: client, ttl: lease, stub: v1.NewEntryServiceClient(plain)},
 		settings: map[string]int{"refuse": -1, "hang": -1},
 		router:   sync.OnceValues(func() (*kvorum.Router, error) { return client.NewRouter(ctx, "shards") })}
@@ -229,5 +302,12 @@ func main() {
 			fmt.Println(append([]any{"="}, d.answer(strings.Fields(lines.Text()))...)...)
 		}
 	}()
-	check(node.Serve(ctx, d.handle))
+	var nodes sync.WaitGroup
+	nodes.Go(func() { d.noteEnd(node.Serve(ctx, d.handle)) })
+	nodes.Go(func() { d.noteEnd(replicated.Serve(ctx, d.counters.lead)) })
+	<-ctx.Done()
+	nodes.Wait()
+	for failure := range d.failures.Range {
+		log.Fatal(failure)
+	}
 }

@@ -34,7 +34,7 @@ The Node's other timeouts equal its lease. It answers each of these commands wit
     time library|stub    writes with the library, or with a plain stub for the first endpoint;
                          these three answer with their duration
 
-"stop" shuts it down gracefully. The Go driver has no ReplicatedNode, and its Node is always ephemeral and concurrent.
+"stop" shuts it down gracefully. The Go driver's Node is always ephemeral and concurrent.
 """
 import atexit
 import dataclasses
@@ -96,7 +96,6 @@ class Member:
     def __init__(self, quorum: Quorum, node_id: int, command: list[str | Path], lease_s: float,
                  endpoints: str, relayed: bool, traits: str = "", **options: object) -> None:
         self.id, self.replica_id, self.address = node_id, node_id + REPLICA_ID_OFFSET, quorum.free_address()
-        self.has_replica = Path(command[0]).name != "go_node_driver"
         self.link = threading.Event()
         self.link.set()
         self.relays = [quorum.enter_context(Relay(each, self.link)) for each in endpoints.split(",") if relayed]
@@ -193,7 +192,7 @@ class Fleet:
                         endpoints or self.quorum.endpoints, relayed, traits, **options)
         self.members.append(member)
         wait_for(lambda: member.ask("ready"), self)
-        wait_for(lambda: not member.has_replica or member.replica_id in self.active_brokers(), self)
+        wait_for(lambda: member.replica_id in self.active_brokers(), self)
         return member
 
     def active_brokers(self) -> set[int]:
@@ -204,7 +203,7 @@ class Fleet:
 
     def create_counters(self, count: int, *flags: str) -> None:
         """Gives each partition a replica on every node. The first node leads partition 0."""
-        ids = [str(member.replica_id) for member in self.members if member.has_replica]
+        ids = [str(member.replica_id) for member in self.members]
         orders = itertools.cycle(",".join(ids[first:] + ids[:first]) for first in range(len(ids)))
         self.quorum.ctl("topic", "create", "counters", *flags,
                         *(f"--assignment={partition}:{next(orders)}" for partition in range(count)))

@@ -59,8 +59,7 @@ class FaultRun:
                 # Most callbacks are short, and a few exceed the lease.
                 node.ask("delay", draws.choice(CALLBACKS), int(1500 * LEASE_S * draws.random() ** 12))
                 node.owned(count=SHARDS)
-                if node.has_replica:
-                    self.counters.increment_on(node)
+                self.counters.increment_on(node)
 
     def inject(self, fault, node, repairs):
         if fault in ("kill", "pause", "restart", "lag"):
@@ -108,7 +107,7 @@ class FaultRun:
 
     def provoke_overlap(self):
         """Drains a cut-off node, unless the random faults have already given a counter two owners."""
-        for node in [node for node in self.fleet.members if node.has_replica] * 5:
+        for node in self.fleet.members * 5:
             if not self.fleet.violations("counters"):
                 self.step(node, ["cut"], drained=node)
 

@@ -22,7 +22,7 @@ FLAGS = ["--broker-session-timeout-ms=600000", "--max-lease-ms=600000"]
 
 
 def needs_fixed_ids(test):
-    """Leaves a scenario out for Go, which has only ephemeral nodes and no replicated topics."""
+    """Leaves a scenario out for Go, whose Node is always ephemeral."""
     return None if LANGUAGE == "go" else test
 
 
@@ -69,7 +69,6 @@ class NodeTest(Scenario):
         self.fleet.await_shares(b)
         self.assert_orderly_moves(12)
 
-    @needs_fixed_ids
     def test_only_claims_keep_a_cut_off_node_from_overlapping_with_its_successor(self):
         a, b = self.start(SHORT_LEASE_S, LONG_LEASE_S)
         self.fleet.create_shards()
@@ -77,14 +76,16 @@ class NodeTest(Scenario):
         self.fleet.await_shares(a, b)
         self.until(lambda: a.owned("counters"))
         a.link.clear()
-        for broker in (a.id, a.replica_id):
+        fixed_ids = [] if LANGUAGE == "go" else [a.id]  # an ephemeral node's registration ends with its lease
+        for broker in (*fixed_ids, a.replica_id):
             self.quorum.ctl("broker", "drain", str(broker))
         self.until(lambda: (a.owned(), len(b.owned())) == ({}, 6))
         self.until(lambda: all(tenure.lost for tenure in a.tenures("shards")))
         self.until(lambda: b.owned("counters") and a.owned("counters"))
         self.assertTrue(self.fleet.violations("counters"))
         a.link.set()
-        self.quorum.ctl("broker", "undrain", a.broker_id())
+        for broker in fixed_ids:
+            self.quorum.ctl("broker", "undrain", str(broker))
         self.fleet.await_shares(a, b)
 
     def test_a_paused_or_stuck_node_loses_its_partitions_and_returns(self):
@@ -137,15 +138,18 @@ class NodeTest(Scenario):
         self.until(lambda: sum(token > max(before.values()) for token in a.owned().values()) == 6)
 
     @needs_fixed_ids
-    def test_each_node_refuses_the_other_kind_of_topic(self):
+    def test_a_node_stops_at_a_replicated_topic(self):
         [a] = self.start(LONG_LEASE_S)
         self.quorum.ctl("topic", "create", "shards")
-        self.quorum.ctl("topic", "create", "counters", "--exclusive")
-        for message in ("'shards' is replicated", "'counters' is exclusive"):
-            self.until(lambda: message in " ".join(a.ask("errors")))
-        self.until(lambda: not self.fleet.active_brokers())  # both have stopped themselves
+        self.until(lambda: "'shards' is replicated" in " ".join(a.ask("errors")))
+        self.until(lambda: a.id not in self.fleet.active_brokers())
 
-    @needs_fixed_ids
+    def test_a_replicated_node_stops_at_an_exclusive_topic(self):
+        [a] = self.start(LONG_LEASE_S)
+        self.quorum.ctl("topic", "create", "counters", "--exclusive")
+        self.until(lambda: "'counters' is exclusive" in " ".join(a.ask("errors")))
+        self.until(lambda: a.replica_id not in self.fleet.active_brokers())
+
     def test_a_write_needs_the_committed_and_the_proposed_isr(self):
         a, _, c = self.start(*[LONG_LEASE_S] * 3)
         self.fleet.create_counters(1, "--config=min.insync.replicas=2")
@@ -162,7 +166,6 @@ class NodeTest(Scenario):
         self.until(lambda: a.report("lagging", 0, token, 102) == {101, 103})
         self.until(lambda: a.report("lagging", 0, token, 103) == set())
 
-    @needs_fixed_ids
     def test_a_crashed_leader_is_fenced_early_and_a_last_replica_must_recover(self):
         a, b = self.start(LONG_LEASE_S, LONG_LEASE_S)
         self.fleet.create_counters(1, "--wait=applied")

@@ -115,8 +115,9 @@ def upgrade_under_old_clients(quorum: Quorum, old: OldRelease, upgrade: Callable
         say("all libraries have received the largest values")
         busy = mix_with_new_nodes(fleet)
         await_owners(fleet, fleet.members)
-    for node in nodes:
-        assert not node.has_replica or (not node.ask("errors") and node.replica_id in fleet.active_brokers()), fleet
+    for language, node in zip(old.drivers, nodes):
+        if language != "go":  # its library had no ReplicatedNode up to release 0.7
+            assert not node.ask("errors") and node.replica_id in fleet.active_brokers(), fleet
 
     crashed = (nodes[0], busy)
     for node in crashed:
