@@ -71,7 +71,7 @@ func TestImportTakesBackupsGzipPipesAndPrefixes(t *testing.T) {
 
 	ok(other.Delete(bounded(t), "a/foreign"))(t)
 	requireCtl(t, c, 2, "no key has the prefix", "tenant", "import", "other", snapshot, "--prefix=c/")
-	requireCtl(t, c, 1, "erases the history.*--yes", "tenant", "import", "other", backup, "--from-tenant", cluster.Tenant, "--prefix=a/")
+	requireCtl(t, c, 1, "(?s)erases the history.*--yes", "tenant", "import", "other", backup, "--from-tenant", cluster.Tenant, "--prefix=a/")
 	c.Ctl("tenant", "import", "other", backup, "--from-tenant", cluster.Tenant, "--prefix=a/", "--yes")
 	requireSameContents(t, readContents(t, other), onlyTeam(original, "a/"))
 }
