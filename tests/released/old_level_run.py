@@ -6,7 +6,11 @@ Usage: old_level_run.py BIN_DIR OLD_BIN_DIR     OLD_BIN_DIR has the programs of 
 import sys
 from pathlib import Path
 
-from harness import Quorum, run, say
+from harness import TOP, Quorum, run, say
+
+sys.path.insert(0, str(TOP / "client/python"))
+import kvorum  # noqa: E402
+from kvorum import v1  # noqa: E402
 
 BAD_DIRECTORY = 72
 LOWEST_LEVEL = 12
@@ -28,7 +32,7 @@ def set_level(quorum: Quorum, level: int) -> None:
     """Sets the level, and restarts the controllers, so that they mark their directories as checked."""
     quorum.ctl("feature", "downgrade", f"metadata.version={level}", "--yes")
     quorum.ctl("entry", "put", "written", "before")
-    roll(quorum, quorum.bin_dir, 1, 2, 3)
+    roll(quorum, quorum.bin_dir, *quorum.addresses)
     for address in quorum.addresses.values():  # a linearizable read shows that the controller has the write
         run(quorum.bin_dir / "kvorumctl", "--endpoints", address, "entry", "get", "written")
 
@@ -94,7 +98,22 @@ def restart_after_a_full_stop(new: Path, old: Path) -> None:
             assert_serves(quorum)
 
 
+def restart_with_an_outdated_broker(new: Path, old: Path) -> None:
+    with Quorum(old, size=1) as quorum:
+        set_level(quorum, 11)
+        with kvorum.Client(quorum.endpoints) as client:
+            client.register_broker(v1.RegisterBrokerRequest(
+                broker_id=7, incarnation_id=b"7" * 16, endpoints=[v1.Endpoint(name="A", host="localhost", port=9092)],
+                features=[v1.SupportedFeature(name="metadata.version", min_level=1, max_level=11)]))
+        quorum.kill_all()
+        quorum.bin_dir = new
+        assert_refuses(quorum, 1, "fenced until they are upgraded: 7", "accept-upgrade-changes")
+        quorum.start(1, "--accept-upgrade-changes=true")
+        assert_serves(quorum)
+
+
 if __name__ == "__main__":
-    for scenario in roll_forward_and_back, roll_after_the_named_command, restart_after_a_full_stop:
+    for scenario in (roll_forward_and_back, roll_after_the_named_command, restart_after_a_full_stop,
+                     restart_with_an_outdated_broker):
         scenario(*(Path(argument).resolve() for argument in sys.argv[1:]))
         say(f"{scenario.__name__} passed")
