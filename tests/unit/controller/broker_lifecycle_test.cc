@@ -388,8 +388,8 @@ TEST_F(BrokerLifecycleTest, PreferredLeadersComeBackByThemselves) {
   const size_t before = log.batches.size();
   for (int i = 0; i < 59; ++i) {
     RunTimersFor(seconds(1));
-    Beat(1, first, Offset(1));
-    Beat(2, second, Offset(1));
+    Beat(1, first, log.log_end_offset());
+    Beat(2, second, log.log_end_offset());
   }
   EXPECT_EQ(Now(0).leader, BrokerId(2)) << "not before its time";
   RunTimersFor(seconds(1));

@@ -289,11 +289,12 @@ TEST_F(PropagationTest, ReportsARejectionWithItsReason) {
   CommitAll();
   Acknowledge(1, one, end());
   EXPECT_TRUE(put->is_waiting());
-  Reject(2, two, end() - 1, "no such feature");
+  const Offset rejected = end() - 1;
+  Reject(2, two, rejected, "no such feature");
   EXPECT_EQ(StatesOf(put), (Texts{"1 APPLIED", "2 REJECTED"}));
   EXPECT_EQ(PropagationOf(put).outcome(), v1::Propagation::OUTCOME_NOT_REACHABLE);
   EXPECT_EQ(PropagationOf(put).brokers(1).message(),
-            fmt::format("offset {}: no such feature", end() - 1));
+            fmt::format("offset {}: no such feature", rejected));
   // What it rejects stays between it and everything behind; what lies before does not.
   const CommandHeard later = Submit(PutForAll());
   CommitAll();
