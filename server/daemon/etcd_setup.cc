@@ -85,6 +85,10 @@ void AddEtcdMetrics(const etcd::EtcdListener::Numbers& numbers, MetricSnapshot& 
     page.Add("kvorum_tenant_oldest_change_age_seconds", Seconds(tenant.history_age).count(),
              {{"tenant", tenant.name}});
   }
+  for (const auto& [name, expiry] : numbers.ca_expiries) {
+    page.Add("kvorum_tenant_client_ca_expiry_seconds",
+             Seconds(expiry - std::chrono::system_clock::now()).count(), {{"tenant", name}});
+  }
 }
 
 }  // namespace kvorum

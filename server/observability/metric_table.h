@@ -167,6 +167,8 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
     {"kvorum_tenant_revision", kGauge, "tenant", "Current revision"},
     {"kvorum_tenant_oldest_change_age_seconds", kGauge, "tenant",
      "Time for which this controller has known the oldest revision in the history"},
+    {"kvorum_tenant_client_ca_expiry_seconds", kGauge, "tenant",
+     "Time until the first of the tenant's client CAs expires"},
     {"kvorum_tenant_connections", kGauge, "tenant",
      "Connections to this controller whose latest call went to the tenant"},
     {"kvorum_tenant_watches", kGauge, "tenant", "Watches on this controller"},

@@ -495,6 +495,7 @@ tests:
       - *active
       - {series: 'kvorum_health_problems{job="kvorum",instance="a",kind="tenant_leases_filling"}', values: '0+0x4 1+0x30'}
       - {series: 'kvorum_health_problems{job="kvorum",instance="a",kind="tenant_importing"}', values: '0+0x4 1+0x30'}
+      - {series: 'kvorum_tenant_client_ca_expiry_seconds{job="kvorum",instance="a",tenant="kube"}', values: '605100-60x35'}
     promql_expr_test:
       - {expr: *firing, eval_time: 9m, exp_samples: []}
       - expr: *firing
@@ -502,6 +503,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="KvorumTenantLeasesFilling"}', value: 1}
           - {labels: '{alertname="KvorumTenantImportUnfinished"}', value: 1}
+          - {labels: '{alertname="KvorumTenantCaEnds"}', value: 1}
 
   - name: a restored cluster is not resumed
     interval: 1m

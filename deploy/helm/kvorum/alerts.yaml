@@ -206,6 +206,16 @@ groups:
           description: >-
             At the limit, its grants fail. `kvorumctl status` names the tenant.
 
+      - alert: KvorumTenantCaEnds
+        expr: min by (job, namespace, tenant) (kvorum_tenant_client_ca_expiry_seconds) < 7 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumtenantcaends
+          summary: "{{ $labels.job }}: a client CA of tenant {{ $labels.tenant }} expires within a week"
+          description: >-
+            Its clients are refused from then on. `kvorumctl tenant describe {{ $labels.tenant }}` lists the CAs.
+
       - alert: KvorumTenantImportUnfinished
         expr: kvorum_health_problems{kind="tenant_importing"} > 0
         for: 10m

@@ -68,7 +68,7 @@ class EtcdListener::Loop final : public CommitListener, private Backend, private
 
   Numbers numbers() const {
     const MutexLock lock(mutex_);
-    return {server_.numbers(), activity_};
+    return {server_.numbers(), activity_, ca_expiries_};
   }
 
   std::future<v1::DescribeTrafficResponse> AskTraffic(const v1::DescribeTrafficRequest& request) {
@@ -136,8 +136,10 @@ class EtcdListener::Loop final : public CommitListener, private Backend, private
     ports_->Retry();
     ports_->Update(front_.member());
     std::vector<TenantActivity> activity = front_.DescribeTenants();
+    auto ca_expiries = ports_->DescribeCaExpiries();
     const MutexLock lock(mutex_);
     activity_.swap(activity);
+    ca_expiries_.swap(ca_expiries);
   }
 
   // Backend
@@ -190,6 +192,7 @@ class EtcdListener::Loop final : public CommitListener, private Backend, private
   mutable Mutex mutex_;
   std::vector<Fact> flushed_ GUARDED_BY(mutex_);
   std::vector<TenantActivity> activity_ GUARDED_BY(mutex_);
+  decltype(Numbers::ca_expiries) ca_expiries_ GUARDED_BY(mutex_);
   uint64_t last_job_ = 0;
   std::map<uint64_t, std::function<void(bool)>> jobs_;
   // The tasks that are left in the server own only calls that have ended.

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <chrono>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -20,6 +22,7 @@ class EtcdListener {
   struct Numbers {
     Server::Numbers server;
     std::vector<TenantActivity> tenants;  // at most a second old
+    std::map<std::string, std::chrono::system_clock::time_point> ca_expiries;  // by tenant
   };
 
   EtcdListener(FrontConfig config, const Server::Options& options, NodeRunner& runner,

@@ -2,9 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
+#include "client/common/tls/certificate.h"
 #include "server/base/log.h"
 #include "server/metadata/tenants/tenant.h"
 
@@ -29,6 +31,32 @@ std::string FindPortProblem(const FrontConfig& config, std::optional<int32_t> re
 
 }  // namespace
 
+void PortOpener::UpdateAuthorities(const TenantsImage& image) {
+  std::map<std::string, Authorities> before = std::exchange(authorities_, {});
+  for (const auto& [number, id] : image.by_port) {
+    const v1::TenantRecord& tenant = *image.Find(id)->settings;
+    if (tenant.client_ca().empty()) {
+      continue;
+    }
+    if (auto known = before.extract(tenant.name());
+        !known.empty() && known.mapped().pem == tenant.client_ca()) {
+      authorities_.insert(std::move(known));
+    } else if (const auto parsed = tls::ParseCertificates(tenant.client_ca()); parsed.value) {
+      const auto first = std::ranges::min_element(*parsed.value, {}, &tls::Certificate::not_after);
+      authorities_[tenant.name()] = {tenant.client_ca(), first->not_after};
+    }
+  }
+}
+
+std::map<std::string, std::chrono::system_clock::time_point> PortOpener::DescribeCaExpiries()
+    const {
+  std::map<std::string, std::chrono::system_clock::time_point> expiries;
+  for (const auto& [name, authorities] : authorities_) {
+    expiries.emplace(name, authorities.first_expiry);
+  }
+  return expiries;
+}
+
 void PortOpener::Update(const Member& member) {
   const TenantsImage& image = *member.view.tenants;
   const FrontConfig& config = member.config;
@@ -41,6 +69,7 @@ void PortOpener::Update(const Member& member) {
   is_done_ = true;
   settings_hash_ = image.settings_hash;
   registered_offset_ = offset;
+  UpdateAuthorities(image);
   std::vector<Server::Port> ports(1);
   std::set<std::string> problems;
   for (const auto& [number, id] : image.by_port) {

@@ -1,6 +1,8 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -21,12 +23,23 @@ class PortOpener {
   // Lets the next update try again to open the ports that have failed.
   void Retry() { is_done_ = is_done_ && problems_.empty(); }
 
+  // Returns when the first of each tenant's client CAs expires, by the tenant's name.
+  std::map<std::string, std::chrono::system_clock::time_point> DescribeCaExpiries() const;
+
  private:
+  struct Authorities {
+    std::string pem;  // parsed again only if it changes
+    std::chrono::system_clock::time_point first_expiry;
+  };
+
+  void UpdateAuthorities(const TenantsImage& image);
+
   Server& server_;
   bool is_done_ = false;  // the ports follow `settings_hash_` and `registered_offset_`
   uint64_t settings_hash_ = 0;
   std::optional<int32_t> registered_offset_;
-  std::set<std::string> problems_;  // that were logged, and still exist
+  std::set<std::string> problems_;                  // that were logged, and still exist
+  std::map<std::string, Authorities> authorities_;  // by tenant
 };
 
 }  // namespace kvorum::etcd
