@@ -140,7 +140,7 @@ ARROWS["server/cmd"] = ([below for below in ARROWS if not below.startswith("clie
 PURE_FILES = ["server/kafka/take_over/agreement.h", "server/kafka/take_over/agreement.cc"]
 ENTRY_POINTS = ["server/main.cc", "server/aligned_alloc.cc", "server/allocator_options.cc", "server/kvorumctl.cc"]
 
-# A subfolder without a row shares that of its parent, but counts by itself in the search for cycles. These includes
+# A subfolder without a row shares that of its parent, but is a separate node in the search for cycles. These includes
 # of one folder by another still close a cycle. Remove them, and add none.
 KNOWN_CYCLES = {
     ("server/controller/tenants", "server/controller"),
