@@ -43,7 +43,7 @@ download() {
     rm -rf "$home/libs.partial"
     if ! mvn --batch-mode --quiet --file "$here/pom.xml" "-Dkafka.version=$version" \
         "-DoutputDirectory=$home/libs.partial" "-DmarkersDirectory=$home/libs.partial" \
-        org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies >&2; then
+        org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies >&2; then
         rm -rf "$home"
         fail "Maven could not fetch Kafka $version. Check the version and the network, or set KAFKA_HOME."
     fi

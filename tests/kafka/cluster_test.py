@@ -55,7 +55,7 @@ def old_java_client(cluster):
     source = HERE / "clients/OldClient.java"
 
     def build(directory):
-        run("mvn", "--batch-mode", "--quiet", "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy",
+        run("mvn", "--batch-mode", "--quiet", "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy",
             f"-Dartifact=org.apache.kafka:kafka-clients:{OLD_CLIENT}", f"-DoutputDirectory={directory}", cwd=directory)
         shutil.copy(next(kafka_bin().parent.glob("libs/slf4j-api-*.jar")), directory)
         run("javac", "-cp", f"{directory}/*", "-d", directory, source)

@@ -18,7 +18,7 @@ build_kafka() {
     cp -r "$(dirname "$("$root/deploy/kafka/fetch.sh" "$(<"$root/deploy/kafka/newest-version")")")" "$context/kafka"
     mvn --batch-mode --quiet --file "$root/tests/kubernetes/provider.xml" "-DoutputDirectory=$context/kafka/libs" \
         "-DmarkersDirectory=$context" -DexcludeGroupIds=org.slf4j \
-        org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies
+        org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies
     podman build "${flags[@]}" --tag localhost/kafka:test "$context"
 }
 

@@ -64,7 +64,7 @@ def fetch(home: Path) -> list[Path]:
             f"<version>1</version><packaging>pom</packaging><dependencies>{dependencies}</dependencies></project>")
         subprocess.run(["mvn", "--batch-mode", "--quiet", f"-Dmaven.repo.local={home / 'm2'}",
                         f"-DoutputDirectory={partial}", f"-DexcludeArtifactIds={CLASHING}",
-                        "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies"],
+                        "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies"],
                        cwd=home, check=True, stdout=sys.stderr)
         partial.rename(libs)
     return sorted(libs.glob("*.jar"), key=lambda jar: (jar.name != f"kafka_2.13-{VERSION}-test.jar", jar.name))
