@@ -27,7 +27,8 @@ func TestImportBeyondTheMemoryDeletesNothing(t *testing.T) {
 	fillKeys(ctx, t, c.Client(clientv3.Config{}), storedKeys, storedValueBytes)
 	file := filepath.Join(c.Dir, "export.db")
 	c.Ctl("tenant", "export", cluster.Tenant, file)
-	other := addOpenTenant(c, "other")
+	c.CreateTenant("other", "User:ANONYMOUS")
+	other := clientOf(c, c.MembersOf("other")...)
 	ok(other.Put(ctx, "kept", "value"))(t)
 
 	requireCtl(t, c, 4, `needs 7\.\d MiB more memory`, "tenant", "import", "other", file, "--replace", "--yes")
@@ -45,14 +46,18 @@ func TestStalledSnapshotEndsWhenItsOldValuesExceedTheMemory(t *testing.T) {
 	stream := ok(pb.NewMaintenanceClient(reader.ActiveConnection()).Snapshot(ctx, &pb.SnapshotRequest{}))(t)
 	ok(stream.Recv())(t)
 
-	next := 0
+	member, next := c.Leader(), 0
 	cluster.Eventually(t, "the member has ended the download", func() error {
-		if c.Leader().AwaitMetrics().Sum("kvorum_tenant_refusals_total") > 0 {
+		if member.AwaitMetrics().Sum("kvorum_tenant_refusals_total") > 0 {
 			return nil
 		}
-		next++
-		key := fmt.Sprintf("%s%07d", filledPrefix, next%storedKeys)
-		return errors.Join(errors.New("it still runs"), failure(writer.Put(ctx, key, randomValue(storedValueBytes))))
+		var puts []clientv3.Op
+		for range 10 {
+			puts = append(puts, clientv3.OpPut(fmt.Sprintf("%s%07d", filledPrefix, next%storedKeys), randomValue(storedValueBytes)))
+			next++
+		}
+		// A write can time out while it waits for the history's trim.
+		return errors.Join(fmt.Errorf("it still runs after %d writes", next), failure(writer.Txn(ctx).Then(puts...).Commit()))
 	})
 	var err error
 	for err == nil {
