@@ -10,8 +10,8 @@
 #include "server/base/status_macros.h"
 #include "server/commands/configs/custom_configs.h"
 #include "server/commands/configs/kafka_config_rules.h"
+#include "server/commands/configs/minimum_isr.h"
 #include "server/commands/partitions/election_rules.h"
-#include "server/commands/topics/minimum_isr.h"
 #include "server/metadata/common/request_checks.h"
 #include "server/metadata/configs/config_keys.h"
 

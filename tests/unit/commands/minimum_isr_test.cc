@@ -1,5 +1,5 @@
 // The controller elects by the minimum ISR that a broker resolves from its stream.
-#include "server/commands/topics/minimum_isr.h"
+#include "server/commands/configs/minimum_isr.h"
 
 #include <string>
 

@@ -1,4 +1,4 @@
-#include "server/commands/topics/minimum_isr.h"
+#include "server/commands/configs/minimum_isr.h"
 
 #include <algorithm>
 #include <string>
