@@ -38,7 +38,7 @@ STATE_MACHINE = ("server/metadata", "server/commands")
 
 # folder: (folders of ours it may include, patterns it must not contain)
 ARROWS = {
-    TEXT: ([], NO_IO_LIBRARIES),
+    TEXT: (["kvorum/v1/common.pb.h"], NO_IO_LIBRARIES),
     FILE: ([], NO_IO_LIBRARIES + NO_PROTOBUF),
     # Only the inline functions and the template Reading of the other folder, which is not installed.
     TLS: ([FILE, ADDRESS_TEXT, f"{TEXT}/value_parser.h"], NO_IO_LIBRARIES + NO_PROTOBUF),
