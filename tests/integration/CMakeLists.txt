@@ -48,6 +48,8 @@ add_test(NAME filling_disk_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/filling_disk
 set_tests_properties(filling_disk_test PROPERTIES LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77)
 add_test(NAME safe_defaults_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/safe_defaults_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 set_tests_properties(safe_defaults_test PROPERTIES LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77)
+add_test(NAME tenant_operator_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tenant_operator_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+set_tests_properties(tenant_operator_test PROPERTIES LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77)
 # The same with TLS and ACLs, but for what expects plaintext or the whole stream, which only brokers get.
 set(secured BrokerTest CliTest FailoverTest FilteredSubscriptionTest MembershipTest ObserverTest PartitionTest
             RestartTest SnapshotTest StatusTest TransactionTest WaitingWritesTest)
