@@ -17,6 +17,8 @@ namespace {
 
 using std::chrono::milliseconds;
 
+constexpr char kMetadataFeature[] = "metadata.version";
+constexpr int32_t kHighestKnownLevel = 12;  // whose records this library can apply
 constexpr size_t kMaxRejectionBytes = 1024;
 constexpr size_t kMaxLogEnds = 10'000;  // in a heartbeat
 constexpr milliseconds kRetryPause{100};
@@ -202,6 +204,12 @@ v1::RegisterBrokerRequest BrokerSession::MakeRegistration() const {
   request.set_name(options_.name);
   request.set_previous_broker_epoch(status().registration_count == 0 ? options_.previous_epoch : 0);
   request.mutable_features()->Assign(options_.features.begin(), options_.features.end());
+  if (!std::ranges::contains(options_.features, kMetadataFeature, &v1::SupportedFeature::name)) {
+    v1::SupportedFeature& levels = *request.add_features();
+    levels.set_name(kMetadataFeature);
+    levels.set_min_level(1);
+    levels.set_max_level(kHighestKnownLevel);
+  }
   return request;
 }
 

@@ -22,6 +22,7 @@ FAST_S = 0.1  # between heartbeats after a failure, while leaving, and at first 
 ACKNOWLEDGE_S = 0.02  # changes applied in this time share one call
 MAX_LOG_ENDS = 10_000  # in a heartbeat
 MAX_REJECTION_BYTES = 1024
+KNOWN_LEVELS = v1.SupportedFeature(name="metadata.version", min_level=1, max_level=12)  # this library can apply them
 
 
 class BrokerSession(Scope):
@@ -30,7 +31,8 @@ class BrokerSession(Scope):
     It also holds the session open and registers again when necessary. Pass it to a Broker, or enter
     it yourself together with a Subscription and call `set_applied`. Thread-safe.
 
-    registration: the id, endpoints, rack and so on. The session generates the incarnation id.
+    registration: the id, endpoints, rack and so on. The session generates the incarnation id, and
+        declares this library's levels of metadata.version unless `features` has others.
     heartbeat_interval: seconds, well below the controllers' session timeout (9 s by default).
     shutdown_timeout: how long to wait for the controller to allow the shutdown.
     early_fencing: asks to be fenced as soon as this process has died or its machine is lost.
@@ -42,6 +44,8 @@ class BrokerSession(Scope):
                  log_ends: Callable[[], Iterable[v1.PartitionLogEnd]] | None = None) -> None:
         super().__init__(client._loop)
         self._client, self._registration, self._log_ends = client, copy_of(registration), log_ends
+        if all(feature.name != KNOWN_LEVELS.name for feature in registration.features):
+            self._registration.features.append(KNOWN_LEVELS)
         self._interval = seconds("heartbeat_interval", heartbeat_interval)
         self._shutdown_timeout = seconds("shutdown_timeout", shutdown_timeout)
         self._early_fencing = early_fencing

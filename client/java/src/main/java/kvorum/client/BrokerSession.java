@@ -17,6 +17,7 @@ import kvorum.v1.Broker.RegisterBrokerRequest;
 import kvorum.v1.Broker.RegisterBrokerResponse;
 import kvorum.v1.Common.Position;
 import kvorum.v1.Common.ResponseHeader;
+import kvorum.v1.Common.SupportedFeature;
 import kvorum.v1.Error.ErrorReason;
 
 /**
@@ -28,6 +29,9 @@ public final class BrokerSession implements AutoCloseable {
   private static final Duration SHORT_PAUSE = Duration.ofMillis(100);
   private static final int MAX_REJECTION_CHARS = 1024 / 3; // each takes up to three bytes of UTF-8
   private static final int UNTOLD = -1;
+  // The levels whose records this library can apply.
+  private static final SupportedFeature KNOWN_LEVELS = SupportedFeature.newBuilder()
+      .setName("metadata.version").setMinLevel(1).setMaxLevel(12).build();
 
   private final ControllerClient client;
   private final BrokerOptions options;
@@ -60,6 +64,10 @@ public final class BrokerSession implements AutoCloseable {
     this.options = options;
     this.onRegistered = onRegistered;
     registration = options.registration.clone();
+    if (registration.getFeaturesList().stream()
+            .noneMatch(feature -> feature.getName().equals(KNOWN_LEVELS.getName()))) {
+      registration.addFeatures(KNOWN_LEVELS);
+    }
     brokerId = registration.getBrokerId();
   }
 
