@@ -6,6 +6,7 @@
 #include <atomic>
 #include <csignal>
 #include <cstdio>
+#include <fstream>
 
 #include "client/node.h"
 
@@ -15,7 +16,8 @@ namespace client = kvorum::client;
 
 // Returns why the broker cannot continue, or an empty string if it was asked to shut down.
 std::string Serve(const std::shared_ptr<client::Endpoints>& endpoints, int32_t id,
-                  const std::string& until, const sigset_t& signals) {
+                  const std::string& until, const std::string& epoch_file,
+                  const sigset_t& signals) {
   client::ControllerClient controllers(endpoints);
   std::atomic<bool> is_done = false;
   int64_t epoch = -1;
@@ -31,15 +33,20 @@ std::string Serve(const std::shared_ptr<client::Endpoints>& endpoints, int32_t i
     node->isr().AdmitActiveReplicas();  // a real broker reports each follower that has its data
     is_done = is_done || now->entries.contains(until);
   };
-  node.emplace(controllers, client::NodeOptions{
-                                .id = id, .address = "localhost:9092", .on_metadata = on_metadata});
+  client::ReplicaStorage storage;
+  std::ifstream(epoch_file) >> storage.previous_epoch;
+  node.emplace(
+      controllers,
+      client::NodeOptions{.id = id, .address = "localhost:9092", .on_metadata = on_metadata},
+      storage);
   if (const auto error = node->Start()) {
     return client::ToText(*error);
   }
   const timespec tick{.tv_sec = 0, .tv_nsec = 100'000'000};
   while (!is_done && node->error().empty() && sigtimedwait(&signals, nullptr, &tick) < 0) {
   }
-  node->Stop();  // leadership moves away first
+  node->Stop();                                // leadership moves away first
+  std::ofstream(epoch_file) << node->epoch();  // a real broker syncs its logs first
   return node->error();
 }
 
@@ -49,12 +56,14 @@ int main(int argc, char** argv) {
   int32_t id = 0;
   std::string addresses = "localhost:7400";
   std::string until;
+  std::string epoch_file;
   client::TlsOptions tls;
   CLI::App app("A small broker that follows Kvorum's metadata");
   app.add_option("--id", id)->required();
   app.add_option("--endpoints", addresses);
   app.add_option("--tls-directory", tls.directory)->envname("KVORUM_TLS_DIRECTORY");
   app.add_option("--until", until, "Leave when this key is there");
+  app.add_option("--epoch-file", epoch_file, "Keep the broker epoch here after a graceful stop");
   CLI11_PARSE(app, argc, argv);
 
   setlinebuf(stdout);
@@ -70,7 +79,8 @@ int main(int argc, char** argv) {
   if (!parsed.ok()) {
     error = client::ToText(parsed.error());
   } else if (error.empty()) {
-    error = Serve(std::make_shared<client::Endpoints>(*parsed, security), id, until, signals);
+    error = Serve(std::make_shared<client::Endpoints>(*parsed, security), id, until, epoch_file,
+                  signals);
   }
   if (!error.empty()) {
     fmt::print(stderr, "{}\n", error);

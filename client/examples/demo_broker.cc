@@ -42,6 +42,7 @@ struct DemoOptions {
   bool print_updates = true;
   bool maintain_isr = true;
   std::string state_file;
+  std::string epoch_file;
 };
 
 // Hands everything to the cache, tells the session how far it is, and prints it. Owned by
@@ -175,6 +176,7 @@ BrokerSessionOptions SessionOptions(const DemoOptions& options, const std::strin
   session.broker_id = options.id;
   session.rack = options.rack;
   session.heartbeat_interval = std::chrono::milliseconds(options.heartbeat_interval_ms);
+  std::ifstream(options.epoch_file) >> session.previous_epoch;
   session.log_ends = [] { return std::vector<v1::PartitionLogEnd>(); };  // it has no logs
   v1::Endpoint& endpoint = session.endpoints.emplace_back();
   endpoint.set_name("PLAINTEXT");
@@ -229,6 +231,9 @@ class DemoBroker {
     }
     session_.Stop();
     watcher_.Stop();
+    if (!options_.epoch_file.empty()) {
+      WriteAtomically(options_.epoch_file, std::to_string(session_.epoch()));
+    }
     WriteState();
     return Report();
   }
@@ -308,6 +313,8 @@ int Main(int argc, char** argv) {
       ->capture_default_str();
   app.add_option("--state-file", options.state_file,
                  "Write position, digest and counters here as JSON, at every change and at exit");
+  app.add_option("--epoch-file", options.epoch_file,
+                 "Save the broker epoch here at exit, so that the next start counts as clean");
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {

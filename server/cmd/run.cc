@@ -129,7 +129,8 @@ int ServeDevCluster(const LoadedConfig& loaded, const DevOptions& options, bool 
       options.controller_count,
       seed ? fmt::format(" with fault injection, seed {}", *seed) : ", for development",
       cluster.Describe(), cluster.Endpoints(),
-      seed ? "kvorumctl broker check --id 7 -- demo_broker --id 7" : "kvorumctl status",
+      seed ? "kvorumctl broker check --id 7 -- demo_broker --id 7 --epoch-file 7.epoch"
+           : "kvorumctl status",
       etcd_text + DevDataText(loaded.config, is_temporary)));
   cluster.BeginTrouble([](const std::string& line) {
     // A script may read the first line alone: its full pipe must not end the trouble.

@@ -20,9 +20,10 @@ const {values: args} = parseArgs({strict: false, options: {
   'endpoints': {type: 'string', default: 'localhost:7400'},
   'tls-directory': {type: 'string', default: process.env.KVORUM_TLS_DIRECTORY ?? ''},
   'until': {type: 'string', default: ''},
+  'epoch-file': {type: 'string', default: ''},
 }});
-if (!/^-?\d{1,9}$/.test(args.id) || Object.keys(args).length > 4) {
-  fail(new Error('usage: broker.js --id 7 [--endpoints a:7400,b:7400] [--tls-directory DIR] [--until KEY]'));
+if (!/^-?\d{1,9}$/.test(args.id) || Object.keys(args).length > 5) {
+  fail(new Error('usage: broker.js --id 7 [--endpoints a:7400,b:7400] [--tls-directory DIR] [--until KEY] [--epoch-file FILE]'));
 }
 const brokerId = Number(args.id);
 
@@ -92,7 +93,9 @@ async function call(method, makeRequest, services = controllers) {
 const report = () => ({brokerId, brokerEpoch, appliedOffset: position?.generation === generation ? position.offset : 0});
 
 async function register() {
-  const request = {brokerId, incarnationId: crypto.randomBytes(16),
+  const previousBrokerEpoch = fs.existsSync(args['epoch-file']) && fs.readFileSync(args['epoch-file'], 'utf8') || -1;
+  const request = {brokerId, incarnationId: crypto.randomBytes(16), previousBrokerEpoch,
+                   features: [{name: 'metadata.version', minLevel: 10, maxLevel: 12}],
                    endpoints: [{name: 'PLAINTEXT', host: 'localhost', port: 9092}]};
   ({brokerEpoch} = await call('registerBroker', () => request));
   console.log(`registered broker ${brokerId} with epoch ${brokerEpoch}`);
@@ -222,4 +225,7 @@ async function follow() {
 }
 
 process.on('SIGINT', leave).on('SIGTERM', leave);
-register().then(() => Promise.race([heartbeats(), follow(), maintainIsrs()])).then(() => process.exit(0), fail);
+register().then(() => Promise.race([heartbeats(), follow(), maintainIsrs()])).then(() => {
+  if (args['epoch-file']) fs.writeFileSync(args['epoch-file'], brokerEpoch);  // a real broker syncs its logs first
+  process.exit(0);
+}).catch(fail);
