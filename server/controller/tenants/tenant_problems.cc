@@ -10,6 +10,7 @@
 
 #include "server/metadata/tenants/strangers.h"
 #include "server/metadata/tenants/tenant.h"
+#include "server/metadata/tenants/tenant_url.h"
 
 namespace kvorum::controller {
 namespace {
@@ -52,8 +53,9 @@ void DescribeTenantProblems(const TenantsImage& image, uint64_t generation, int6
       add(TenantProblem::CAUSE_IMPORT, 0);
       continue;
     }
-    status.set_serving_tenant_count(status.serving_tenant_count() +
-                                    (tenant.Serves(generation) ? 1 : 0));
+    if (tenant.Serves(generation) && !tenants::FirstUrlOfTenant(image, settings).empty()) {
+      status.set_serving_tenant_count(status.serving_tenant_count() + 1);
+    }
     if (const int64_t keys = PercentOfLimit(tenant.keyspace.bytes(), settings.max_bytes());
         keys >= kFillingTenantPercent) {
       add(tenant.is_full() ? TenantProblem::CAUSE_FULL : TenantProblem::CAUSE_KEYS, keys);

@@ -41,7 +41,6 @@ TEST_F(TenantProblemsTest, KeysAndLeasesAreReportedFromEightyPercent) {
   Limit(100'000, 0, 5);
   ASSERT_EQ(Put("a", std::string(79'000, 'v')), v1::TENANT_ERROR_NONE);
   EXPECT_EQ(Findings(), "healthy");
-  EXPECT_EQ(Assess().data_plane().summary(), "1 of 1 tenant is serving.");
   ASSERT_EQ(Put("b", std::string(1'000, 'v')), v1::TENANT_ERROR_NONE);
   EXPECT_EQ(Findings(), "degraded, warning tenant_filling");
   ASSERT_EQ(Put("c", std::string(15'000, 'v')), v1::TENANT_ERROR_NONE);
@@ -52,6 +51,15 @@ TEST_F(TenantProblemsTest, KeysAndLeasesAreReportedFromEightyPercent) {
     ASSERT_EQ(GrantLease(id), v1::TENANT_ERROR_NONE);
   }
   EXPECT_EQ(Findings(), "degraded, warning tenant_leases_filling");
+}
+
+TEST_F(TenantProblemsTest, ATenantServesOnlyWithAListener) {
+  EXPECT_EQ(Assess().data_plane().summary(), "0 of 1 tenant is serving.");
+  v1::MetadataRecord member;
+  member.mutable_etcd_member()->set_node_id(1);
+  member.mutable_etcd_member()->set_url("http://one:2379");
+  world_.Apply({member});
+  EXPECT_EQ(Assess().data_plane().summary(), "1 of 1 tenant is serving.");
 }
 
 TEST_F(TenantProblemsTest, AFullHistoryIsAProblemOnlyWhileItIsShort) {
