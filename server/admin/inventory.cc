@@ -14,12 +14,12 @@
 #include "server/admin/url_query.h"
 #include "server/base/status_macros.h"
 #include "server/commands/claims/placement_view.h"
-#include "server/observability/shown_broker_state.h"
 
 namespace kvorum {
 namespace {
 
 constexpr size_t kMaxNameBytes = 300;
+constexpr size_t kMaxUnhealthyBrokers = 10;
 
 using TraitFilter = std::optional<PartitionTrait>;  // nullopt matches everything
 
@@ -64,20 +64,6 @@ std::vector<int32_t> IdsOf(const BrokerList& brokers) {
 // An exclusive topic has no replicas, so its partitions can only be offline.
 int32_t CountShown(const Topic& topic, PartitionTrait trait) {
   return topic.is_exclusive && trait != PartitionTrait::kLeaderless ? 0 : topic.count(trait);
-}
-
-JsonObject TopicJson(const Topic& topic) {
-  return JsonObject()
-      .String("name", *topic.name)
-      .String("topicId", topic.id.ToString())
-      .Bool("exclusive", topic.is_exclusive)
-      .Number("partitionCount", topic.partition_count())
-      .Number("replicationFactor", topic.replication_factor())
-      .Number("minInsyncReplicas", topic.min_insync_replicas)
-      .Number("leaderlessPartitionCount", topic.count(PartitionTrait::kLeaderless))
-      .Number("underMinIsrPartitionCount", CountShown(topic, PartitionTrait::kUnderMinIsr))
-      .Number("underReplicatedPartitionCount", CountShown(topic, PartitionTrait::kUnderReplicated))
-      .Number("reassigningPartitionCount", topic.count(PartitionTrait::kReassigning));
 }
 
 JsonObject PartitionJson(const Topic& topic, const PartitionList::Entry& entry) {
@@ -132,34 +118,62 @@ absl::Status Inventory::CheckFullAccess() const {
 
 Inventory::Result Inventory::Counts(std::string_view query) const {
   KVORUM_RETURN_IF_ERROR(UrlQuery::Parse(query, {}).status());
+  ListPage unhealthy({.page_size = kMaxUnhealthyBrokers});
+  for (auto it = brokers_.brokers.begin(); it != brokers_.brokers.end(); ++it) {
+    const Broker& broker = *it->value;
+    if (!unhealthy.Offer(
+            IsUnhealthy(status_.Of(broker)), [&] { return BrokerJson(broker); },
+            [&] { return std::to_string(broker.id.value()); })) {
+      break;
+    }
+  }
   return JsonObject()
+      .Object("unhealthy", unhealthy.ToJson("brokers"))
       .Number("topicCount", static_cast<int64_t>(topics_.by_id.size()))
       .Number("reassigningPartitionCount", topics_.count(PartitionTrait::kReassigning))
       .Bool("restricted", access_ != InventoryAccess::kFull)
       .Bool("listsTopics", access_ != InventoryAccess::kRestricted);
 }
 
+JsonObject Inventory::TopicJson(const Topic& topic) const {
+  return JsonObject()
+      .String("name", *topic.name)
+      .String("topicId", topic.id.ToString())
+      .Bool("exclusive", topic.is_exclusive)
+      .Objects("status", StatusJson(status_.Of(topic)))
+      .Number("partitionCount", topic.partition_count())
+      .Number("replicationFactor", topic.replication_factor())
+      .Number("minInsyncReplicas", topic.min_insync_replicas)
+      .Number("leaderlessPartitionCount", topic.count(PartitionTrait::kLeaderless))
+      .Number("underMinIsrPartitionCount", CountShown(topic, PartitionTrait::kUnderMinIsr))
+      .Number("underReplicatedPartitionCount", CountShown(topic, PartitionTrait::kUnderReplicated))
+      .Number("reassigningPartitionCount", topic.count(PartitionTrait::kReassigning));
+}
+
 Inventory::Result Inventory::ListTopics(std::string_view query) const {
   KVORUM_RETURN_IF_ERROR(access_ == InventoryAccess::kOwners ? absl::OkStatus()
                                                              : CheckFullAccess());
   KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters,
-                          UrlQuery::Parse(query, {"search", "filter", "broker", "from"}));
+                          UrlQuery::Parse(query, {"search", "filter", "broker", "sort", "from"}));
+  KVORUM_ASSIGN_OR_RETURN(const std::string_view sort,
+                          parameters.Choice("sort", {"partitions", "replication"}));
   KVORUM_ASSIGN_OR_RETURN(const TraitFilter filter, ParseFilter(parameters.Text("filter")));
   KVORUM_ASSIGN_OR_RETURN(const int32_t broker, parameters.Number("broker", -1));
   const NameSearch search(parameters.Text("search"));
-  ListPage page(limits_);
+  ListPage page(limits_, /*is_ranked=*/!sort.empty());
   for (auto it = topics_.by_name.lower_bound(parameters.Text("from")); it != topics_.by_name.end();
        ++it) {
     const Uuid& id = it->value.id;
     if (access_ == InventoryAccess::kOwners && !topics_.exclusive.Contains(id)) {
       continue;  // it is not offered to the page, whose cursor would reveal its name
     }
-    const bool matches = search.Matches(it->key) &&
-                         (!filter.has_value() || CountShown(*topics_.Find(id), *filter) > 0) &&
+    const Topic& topic = *topics_.Find(id);
+    const bool matches = (search.Matches(it->key) || search.Matches(status_.Of(topic))) &&
+                         (!filter.has_value() || CountShown(topic, *filter) > 0) &&
                          (broker < 0 || topics_.hosted.Contains(HostedTopic{BrokerId(broker), id}));
     if (!page.Offer(
-            matches, [&] { return TopicJson(*topics_.Find(id)); },
-            [&] { return std::string(it->key); })) {
+            matches, [&] { return TopicJson(topic); }, [&] { return std::string(it->key); },
+            sort == "partitions" ? topic.partition_count() : topic.replication_factor())) {
       break;
     }
   }
@@ -218,7 +232,8 @@ JsonObject Inventory::BrokerJson(const Broker& broker) const {
   const BrokerLoad load = topics_.LoadOf(broker.id);
   JsonObject json;
   json.Number("brokerId", broker.id.value())
-      .String("state", ShownBroker::State_Name(ShownStateOf(image_, broker)))
+      .String("state", v1::GetOverviewResponse::Broker::State_Name(status_.StateOf(broker)))
+      .Objects("status", StatusJson(status_.Of(broker)))
       .String("host", HostOf(broker))
       .Number("replicaCount", load.replicas)
       .Number("inSyncCount", load.in_sync);
@@ -231,10 +246,20 @@ JsonObject Inventory::BrokerJson(const Broker& broker) const {
   return json;
 }
 
+double Inventory::BrokerScore(const Broker& broker, std::string_view sort) const {
+  const BrokerLoad load = topics_.LoadOf(broker.id);
+  if (sort == "replicas") {
+    return load.replicas;
+  }
+  return sort == "out-of-sync" ? load.replicas - load.in_sync
+                               : static_cast<double>(status_.LagOf(broker));
+}
+
 Inventory::Result Inventory::ListBrokers(std::string_view query) const {
   KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters,
                           UrlQuery::Parse(query, {"search", "sort", "from"}));
-  KVORUM_ASSIGN_OR_RETURN(const std::string_view sort, parameters.Choice("sort", {"name"}));
+  KVORUM_ASSIGN_OR_RETURN(const std::string_view sort,
+                          parameters.Choice("sort", {"name", "lag", "replicas", "out-of-sync"}));
   KVORUM_ASSIGN_OR_RETURN(const int32_t first, parameters.Number("from", 0));
   const NameSearch search(parameters.Text("search"));
   ListPage page(limits_, /*is_ranked=*/!sort.empty());
@@ -245,10 +270,14 @@ Inventory::Result Inventory::ListBrokers(std::string_view query) const {
     const std::string_view name =
         access_ == InventoryAccess::kRestricted ? std::string_view() : broker.name;
     const bool matches = search.Matches(id()) || search.Matches(HostOf(broker)) ||
-                         search.Matches(name) ||
+                         search.Matches(name) || search.Matches(status_.Of(broker)) ||
+                         search.Matches(status_.ReportOf(broker).last_rejection()) ||
                          (access_ == InventoryAccess::kFull && search.Matches(broker.rack));
     const auto row = [&] { return BrokerJson(broker); };
-    if (!page.Offer(matches, row, id, /*score=*/name.empty() ? 0 : 1, name)) {
+    const bool has_room = sort == "name"
+                              ? page.Offer(matches, row, id, /*score=*/name.empty() ? 0 : 1, name)
+                              : page.Offer(matches, row, id, BrokerScore(broker, sort));
+    if (!has_room) {
       break;
     }
   }

@@ -52,10 +52,9 @@ Inventory::Result RefuseClientList(const InventorySource& /*source*/, std::strin
       "authentication. Use kvorumctl instead.");
 }
 
-// Asks the other controllers only if there are tenants. After a failure, no traffic is shown.
-v1::GetOverviewResponse OverviewForTenants(const MetadataImage& image, ClusterOverview& overview) {
-  return image.tenants().by_name.empty() ? v1::GetOverviewResponse()
-                                         : overview.Get().value_or(v1::GetOverviewResponse());
+// After a failure, the rows lack the leader's findings and the traffic.
+v1::GetOverviewResponse OverviewOrEmpty(ClusterOverview& overview) {
+  return overview.Get().value_or(v1::GetOverviewResponse());
 }
 
 }  // namespace
@@ -76,36 +75,39 @@ void AddInventoryPages(NodeRunner& runner, ClusterOverview& overview, const Serv
     });
   };
   const auto add = [&](const std::string& path, InventoryMethod method) {
-    serve(path, [access, method](const InventorySource& source, std::string_view query) {
-      return (Inventory(*source.image, source.nodes, access).*method)(query);
+    serve(path, [&overview, access, method](const InventorySource& source, std::string_view query) {
+      return (Inventory(*source.image, OverviewOrEmpty(overview), source.nodes, access).*
+              method)(query);
     });
   };
-  const auto add_clients = [&](const std::string& path, const ImageQuery& list) {
-    serve(path, access == InventoryAccess::kFull ? list : ImageQuery(RefuseClientList));
+  const auto serve_in_full = [&](const std::string& path, const ImageQuery& query) {
+    serve(path, access == InventoryAccess::kFull ? query : ImageQuery(RefuseClientList));
   };
-  add_clients("/api/sessions", [](const auto& source, auto query) {
-    return ListSessionsPage(*source.image, query);
-  });
-  add_clients("/api/locks",
-              [](const auto& source, auto query) { return ListLocksPage(*source.image, query); });
-  add_clients("/api/namespaces", [](const auto& source, auto query) {
-    return ListNamespacesPage(*source.image, query);
-  });
-  add_clients("/api/subscribers", [&runner](const auto& /*source*/, auto query) {
+  const auto add_clients = [&](const std::string& path, auto page) {
+    serve_in_full(path, [page](const InventorySource& source, std::string_view query) {
+      return page(*source.image, query, InventoryLimits());
+    });
+  };
+  add_clients("/api/sessions", ListSessionsPage);
+  add_clients("/api/session", DescribeSessionPage);
+  add_clients("/api/locks", ListLocksPage);
+  add_clients("/api/lock", DescribeLockPage);
+  add_clients("/api/namespaces", ListNamespacesPage);
+  add_clients("/api/namespace", DescribeNamespacePage);
+  serve_in_full("/api/subscribers", [&runner](const auto& /*source*/, auto query) {
     return ListSubscribersPage(runner.publisher(), query);
   });
-  serve("/api/tenants", [&overview](const auto& source, auto query) {
-    return ListTenantsPage(*source.image, OverviewForTenants(*source.image, overview), query);
+  serve("/api/tenants", [&overview, access](const auto& source, auto query) {
+    return ListTenantsPage(*source.image, OverviewOrEmpty(overview), access, query);
   });
   serve("/api/tenant", [&overview, access](const auto& source, auto query) {
-    return DescribeTenantPage(*source.image, OverviewForTenants(*source.image, overview), access,
-                              query);
+    return DescribeTenantPage(*source.image, OverviewOrEmpty(overview), access, query);
   });
   serve("/api/counts", [&overview, access](const auto& source, auto query) -> Inventory::Result {
+    const v1::GetOverviewResponse view = OverviewOrEmpty(overview);
     KVORUM_ASSIGN_OR_RETURN(JsonObject counts,
-                            Inventory(*source.image, source.nodes, access).Counts(query));
-    return AddStoreSummary(std::move(counts), *source.image,
-                           OverviewForTenants(*source.image, overview), access);
+                            Inventory(*source.image, view, source.nodes, access).Counts(query));
+    return AddStoreSummary(std::move(counts), *source.image, view, access);
   });
   add("/api/topics", &Inventory::ListTopics);
   add("/api/topic", &Inventory::DescribeTopic);

@@ -25,6 +25,10 @@ JsonObject& JsonObject::Numbers(std::string_view key, const std::vector<int32_t>
   return Add(key, values);
 }
 
+JsonObject& JsonObject::Object(std::string_view key, const JsonObject& value) {
+  return Add(key, value.members_);
+}
+
 JsonObject& JsonObject::Objects(std::string_view key, const std::vector<JsonObject>& values) {
   auto array = nlohmann::ordered_json::array();
   for (const JsonObject& value : values) {

@@ -17,6 +17,7 @@ class JsonObject {
   // Bytes that are not valid UTF-8 are replaced with '?'.
   JsonObject& String(std::string_view key, std::string_view value);
   JsonObject& Numbers(std::string_view key, const std::vector<int32_t>& values);
+  JsonObject& Object(std::string_view key, const JsonObject& value);
   JsonObject& Objects(std::string_view key, const std::vector<JsonObject>& values);
 
   std::string ToString() const { return members_.dump(); }

@@ -9,6 +9,7 @@
 
 #include "server/admin/inventory.h"
 #include "server/admin/json_object.h"
+#include "server/admin/row_status.h"
 
 namespace kvorum {
 
@@ -23,6 +24,12 @@ class NameSearch {
     }
     const std::string lower = Lower(name);
     return ::memmem(lower.data(), lower.size(), text_.data(), text_.size()) != nullptr;
+  }
+
+  // Returns true if the text is one of the labels. A part of a label does not match, because a
+  // search for the name "health" would then find every healthy row.
+  bool Matches(const StatusLabels& labels) const {
+    return std::ranges::any_of(labels, [&](const auto& each) { return Lower(each.text) == text_; });
   }
 
  private:

@@ -10,7 +10,9 @@
 #include "server/admin/url_query.h"
 #include "server/base/status_macros.h"
 #include "server/commands/entries/entry_limits.h"
+#include "server/metadata/tenants/strangers.h"
 #include "server/metadata/tenants/tenant.h"
+#include "server/metadata/tenants/tenant_url.h"
 
 namespace kvorum {
 namespace {
@@ -68,13 +70,47 @@ class TenantLoads {
   double all_work_ = 0;
 };
 
-JsonObject TenantJson(const tenants::Tenant& tenant, const TenantLoads& loads) {
+// Supplies what a tenant's row shows beside its own data. It borrows the image and the overview.
+struct TenantRows {
+  TenantRows(const MetadataImage& metadata, const v1::GetOverviewResponse& overview,
+             InventoryAccess access)
+      : image(metadata.tenants()),
+        loads(overview),
+        status(metadata, overview),
+        has_full_access(access == InventoryAccess::kFull) {}
+
+  // Returns an empty string if the tenant uses the main port.
+  std::string OwnUrlOf(const v1::TenantRecord& settings) const {
+    return has_full_access && settings.port() > 0 ? tenants::FirstUrlOfTenant(image, settings) : "";
+  }
+
+  // Also says what a client without a password and without a certificate can do.
+  StatusLabels StatusOf(const tenants::Tenant& tenant) const {
+    StatusLabels labels = status.Of(tenant);
+    const v1::TenantStrangerAccess access = tenants::StrangerAccessOf(*tenant.settings);
+    if (has_full_access && access != v1::TENANT_STRANGER_ACCESS_NONE) {
+      labels.push_back({.text = access == v1::TENANT_STRANGER_ACCESS_READ ? "strangers can read"
+                                                                          : "strangers can write",
+                        .level = StatusLabel::Level::kInfo});
+    }
+    return labels;
+  }
+
+  const TenantsImage& image;
+  const TenantLoads loads;
+  const RowStatus status;
+  const bool has_full_access;
+};
+
+JsonObject TenantJson(const tenants::Tenant& tenant, const TenantRows& rows) {
   const v1::TenantRecord& settings = *tenant.settings;
   const tenants::Keyspace& keyspace = tenant.keyspace;
   // Revisions are strings, because JavaScript's numbers have only 53 bits.
-  return loads.ToJson(loads.Of(settings.name()))
+  return rows.loads.ToJson(rows.loads.Of(settings.name()))
       .String("name", settings.name())
       .String("state", v1::TenantState_Name(settings.state()))
+      .Objects("status", StatusJson(rows.StatusOf(tenant)))
+      .String("ownUrl", rows.OwnUrlOf(settings))
       .String("revision", std::to_string(keyspace.revision().value()))
       .Number("keyCount", static_cast<int64_t>(keyspace.keys().size()))
       .Number("sizeBytes", keyspace.bytes())
@@ -93,15 +129,17 @@ double TenantScore(const tenants::Tenant& tenant, const TenantLoad& load, std::s
   return sort == "size" ? bytes : load.work;
 }
 
-ListPage CollectTenants(const TenantsImage& image, const TenantLoads& loads,
-                        const NameSearch& search, std::string_view sort, std::string_view from,
-                        const InventoryLimits& limits) {
+ListPage CollectTenants(const TenantRows& rows, const NameSearch& search, std::string_view sort,
+                        std::string_view from, const InventoryLimits& limits) {
   ListPage page(limits, /*is_ranked=*/!sort.empty());
+  const TenantsImage& image = rows.image;
   for (auto it = image.by_name.lower_bound(from); it != image.by_name.end(); ++it) {
     const tenants::Tenant& tenant = *image.Find(it->value);
+    const bool matches = search.Matches(it->key) || search.Matches(rows.StatusOf(tenant)) ||
+                         search.Matches(rows.OwnUrlOf(*tenant.settings));
     if (!page.Offer(
-            search.Matches(it->key), [&] { return TenantJson(tenant, loads); },
-            [&] { return it->key; }, TenantScore(tenant, loads.Of(it->key), sort))) {
+            matches, [&] { return TenantJson(tenant, rows); }, [&] { return it->key; },
+            TenantScore(tenant, rows.loads.Of(it->key), sort))) {
       break;
     }
   }
@@ -138,15 +176,14 @@ std::vector<JsonObject> TenantMembersJson(const TenantsImage& image,
 }  // namespace
 
 Inventory::Result ListTenantsPage(const MetadataImage& image,
-                                  const v1::GetOverviewResponse& overview, std::string_view query,
-                                  const InventoryLimits& limits) {
+                                  const v1::GetOverviewResponse& overview, InventoryAccess access,
+                                  std::string_view query, const InventoryLimits& limits) {
   KVORUM_ASSIGN_OR_RETURN(const UrlQuery parameters,
                           UrlQuery::Parse(query, {"search", "sort", "from"}));
   KVORUM_ASSIGN_OR_RETURN(const std::string_view sort,
                           parameters.Choice("sort", {"used", "size", "work"}));
-  return CollectTenants(image.tenants(), TenantLoads(overview),
-                        NameSearch(parameters.Text("search")), sort, parameters.Text("from"),
-                        limits)
+  return CollectTenants(TenantRows(image, overview, access), NameSearch(parameters.Text("search")),
+                        sort, parameters.Text("from"), limits)
       .ToJson("tenants");
 }
 
@@ -158,7 +195,7 @@ Inventory::Result DescribeTenantPage(const MetadataImage& image,
   if (tenant == nullptr) {
     return absl::NotFoundError("There is no such tenant.");
   }
-  JsonObject json = TenantJson(*tenant, TenantLoads(overview));
+  JsonObject json = TenantJson(*tenant, TenantRows(image, overview, access));
   json.Objects("members", TenantMembersJson(image.tenants(), *tenant->settings, overview,
                                             /*shows_urls=*/access == InventoryAccess::kFull));
   if (access != InventoryAccess::kFull) {
@@ -193,10 +230,9 @@ JsonObject AddStoreSummary(JsonObject json, const MetadataImage& image,
   if (access == InventoryAccess::kFull) {
     json.Objects("etcdMembers", members);
   }
-  const TenantLoads loads(overview);
+  const TenantRows rows(image, overview, access);
   const auto first = [&](std::string_view sort) {
-    return CollectTenants(image.tenants(), loads, NameSearch(""), sort, "",
-                          {.page_size = kTenantsOnFirstPage});
+    return CollectTenants(rows, NameSearch(""), sort, "", {.page_size = kTenantsOnFirstPage});
   };
   return first("work").ToJson("busiestTenants", first("used").ToJson("tenants", std::move(json)));
 }

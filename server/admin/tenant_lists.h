@@ -10,12 +10,12 @@ namespace kvorum {
 
 // The web UI's views of tenants, which never contain a key, a value or a secret. Without full
 // access, they have only the names and totals that /metrics also has. Any thread may call them.
-// `overview` supplies the traffic of the controllers that have answered.
+// `overview` supplies the leader's findings, and the traffic of the controllers that have answered.
 
 // Takes the parameters `search`, `sort` and `from`, and has pages like those of Inventory.
 Inventory::Result ListTenantsPage(const MetadataImage& image,
-                                  const v1::GetOverviewResponse& overview, std::string_view query,
-                                  const InventoryLimits& limits = {});
+                                  const v1::GetOverviewResponse& overview, InventoryAccess access,
+                                  std::string_view query, const InventoryLimits& limits = {});
 // Takes the parameter `name`, and also returns the tenant's members and bindings.
 Inventory::Result DescribeTenantPage(const MetadataImage& image,
                                      const v1::GetOverviewResponse& overview,

@@ -106,14 +106,17 @@ class InventoryTest : public ::testing::Test {
   }
 
   Inventory With(InventoryLimits limits, InventoryAccess access = InventoryAccess::kFull) const {
-    return {*image_, shards::NodeReports(), access, limits};
+    return {*image_, overview_, shards::NodeReports(), access, limits};
   }
 
   std::vector<std::string> TopicPages(InventoryLimits limits, const std::string& prefix) const {
     return Pages(With(limits), &Inventory::ListTopics, prefix, "topics", "name");
   }
 
+  v1::GetOverviewResponse& overview() { return overview_; }
+
  private:
+  v1::GetOverviewResponse overview_;
   TopicsImage topics_;
   BrokersImage brokers_;
   std::unique_ptr<MetadataImage> image_;
@@ -157,6 +160,33 @@ TEST_F(InventoryTest, SortsBrokersOnlyByNamesThatItMayShow) {
   EXPECT_THAT(sorted(With({})), ElementsAre("3 2 1"));
   EXPECT_THAT(sorted(With({.page_size = 1})), ElementsAre("3"));
   EXPECT_THAT(sorted(With({}, InventoryAccess::kRestricted)), ElementsAre("1 2 3"));
+}
+
+TEST_F(InventoryTest, SortsTopicsAndSearchesTheirWholeLabels) {
+  EXPECT_THAT(TopicPages({.page_size = 3}, "sort=partitions&"), ElementsAre("b a-orders c"));
+  EXPECT_THAT(TopicPages({}, "sort=partitions&filter=reassigning&"), ElementsAre("b e"));
+  EXPECT_THAT(TopicPages({}, "search=Offline&"), ElementsAre("c"));
+  EXPECT_THAT(TopicPages({}, "search=healthy&"), ElementsAre("a-orders d f-Orders"));
+  EXPECT_THAT(TopicPages({}, "search=health&"), ElementsAre(""));
+}
+
+TEST_F(InventoryTest, SortsAndSearchesBrokersByTheFindingsOfTheLeader) {
+  overview().set_end_offset(100);
+  for (const auto& [id, applied] : {std::pair{1, 100}, std::pair{3, 60}}) {
+    v1::GetOverviewResponse::Broker& report = *overview().add_brokers();
+    report.set_broker_id(id);
+    report.set_applied_offset(applied);
+  }
+  overview().mutable_brokers(1)->set_last_rejection("unknown record");
+  overview().mutable_quorum()->mutable_data_plane()->add_stalled_brokers(3);
+  const auto pages = [&](const std::string& prefix) {
+    return Pages(With({}), &Inventory::ListBrokers, prefix, "brokers", "brokerId");
+  };
+  EXPECT_THAT(pages("sort=lag&"), ElementsAre("3 1 2"));
+  EXPECT_THAT(pages("sort=replicas&"), ElementsAre("1 2 3"));
+  EXPECT_THAT(pages("sort=out-of-sync&"), ElementsAre("3 1 2"));
+  EXPECT_THAT(pages("search=stalled&"), ElementsAre("3"));
+  EXPECT_THAT(pages("search=record&"), ElementsAre("3"));
 }
 
 TEST_F(InventoryTest, ReturnsAnEmptyPagePastTheLastPartition) {
