@@ -16,8 +16,8 @@
 #include <vector>
 
 #include "client/common/text/utf8.h"
+#include "server/admin/row_status.h"
 #include "server/controller/balance_driver.h"
-#include "server/observability/shown_broker_state.h"
 #include "server/runtime/await.h"
 
 namespace kvorum {
@@ -29,13 +29,10 @@ constexpr int kMaxPartitions = 100;
 constexpr int32_t kMaxLookedAt = 200'000;  // partitions, in topics that have any to report
 constexpr int kMaxCommits = 30;            // of each of these
 // Frequent automatic writes must not displace rare changes by operators from the list.
-constexpr std::array kOften = {v1::THING_KIND_ENTRY, v1::THING_KIND_PARTITION};
-constexpr std::array kSeldom = {
-    v1::THING_KIND_TOPIC,      v1::THING_KIND_BROKER, v1::THING_KIND_CONFIG,
-    v1::THING_KIND_QUOTA,      v1::THING_KIND_ACL,    v1::THING_KIND_BLOCK,
-    v1::THING_KIND_CREDENTIAL, v1::THING_KIND_VOTERS, v1::THING_KIND_FEATURE,
-    v1::THING_KIND_LEADER,     v1::THING_KIND_POLICY, v1::THING_KIND_TENANT};
-constexpr int kMaxChanges = 5;  // per commit
+constexpr std::array kOften = {v1::THING_KIND_ENTRY, v1::THING_KIND_PARTITION,
+                               v1::THING_KIND_BALANCE, v1::THING_KIND_PRODUCER_IDS};
+constexpr int kChangesPerCommit = 5;
+constexpr int kExtraChanges = 500;  // of all commits, which complete their runs of partitions
 constexpr int kMaxObservers = 32;
 constexpr size_t kMaxTextBytes = 300;
 constexpr auto kHistory = std::chrono::minutes(15);
@@ -108,10 +105,28 @@ CommitsAnswer AskCommits(NodeRunner& runner, std::span<const v1::ThingKind> kind
                                       &ClientRequests::HandleListCommits);
 }
 
-bool IsAvailable(Overview::Broker::State state) {
-  return state == Overview::Broker::STATE_ACTIVE || state == Overview::Broker::STATE_DRAINED ||
-         state == Overview::Broker::STATE_ABSENT;
+std::vector<v1::ThingKind> OtherKinds(std::span<const v1::ThingKind> kinds) {
+  std::vector<v1::ThingKind> others;
+  for (int number = v1::THING_KIND_UNSPECIFIED + 1; number <= v1::ThingKind_MAX; ++number) {
+    const auto kind = static_cast<v1::ThingKind>(number);
+    if (v1::ThingKind_IsValid(number) && !std::ranges::contains(kinds, kind)) {
+      others.push_back(kind);
+    }
+  }
+  return others;
 }
+
+// Returns false if the search has stopped early, or if the log starts within the period.
+bool CoversHistory(const v1::ListCommitsResponse& listed) {
+  const std::chrono::system_clock::time_point log_start{
+      std::chrono::milliseconds(listed.log_start_ms())};
+  return listed.page().next_page_token().empty() &&
+         (listed.log_start_offset() == 0 ||
+          log_start < std::chrono::system_clock::now() - kHistory);
+}
+
+// As in the health report, a broker that is shutting down still serves.
+bool IsAvailable(Overview::Broker::State state) { return state != Overview::Broker::STATE_FENCED; }
 
 // The properties of a broker that determine its position in the list.
 struct RankedBroker {
@@ -131,12 +146,13 @@ struct RankedBroker {
 };
 
 void AddBrokers(const NodeNews& node, Overview& out) {
+  const BrokerStates states(*node.image);
   std::vector<RankedBroker> brokers;
   auto news = node.brokers.begin();
   for (const auto& [id, broker] : node.image->brokers().brokers) {
     const bool has_news = news != node.brokers.end();
     brokers.push_back({broker.get(), has_news ? &*news : nullptr, node.image->topics().LoadOf(id),
-                       ShownStateOf(*node.image, *broker)});
+                       states.Of(*broker)});
     news += has_news ? 1 : 0;
     out.set_unavailable_broker_count(out.unavailable_broker_count() +
                                      (IsAvailable(brokers.back().state) ? 0 : 1));
@@ -231,11 +247,26 @@ void Gather(v1::ListCommitsResponse listed, Commits& commits) {
   }
 }
 
+// The web UI counts the consecutive changes to one topic's partitions. Returns how many changes it
+// needs for that, which includes the first one after such a run.
+int ChangesToShow(const v1::CommitSummary& commit) {
+  const auto is_partition = [&](int index) {
+    return commit.changes(index).kind() == v1::THING_KIND_PARTITION;
+  };
+  int count = std::min(commit.changes_size(), kChangesPerCommit);
+  while (count < commit.changes_size() && is_partition(count - 1) &&
+         commit.changes(count - 1).name() == commit.changes(kChangesPerCommit - 1).name()) {
+    ++count;
+  }
+  return count;
+}
+
 void AddCommits(Commits commits, Overview& out) {
+  int extra_left = kExtraChanges;
   for (auto& [offset, commit] : commits) {
-    if (commit.changes_size() > kMaxChanges) {
-      commit.mutable_changes()->DeleteSubrange(kMaxChanges, commit.changes_size() - kMaxChanges);
-    }
+    const int shown = std::min(ChangesToShow(commit), kChangesPerCommit + extra_left);
+    extra_left -= std::max(shown - kChangesPerCommit, 0);
+    commit.mutable_changes()->DeleteSubrange(shown, commit.changes_size() - shown);
     commit.set_reason(Cut(commit.reason()));
     commit.set_principal(Cut(commit.principal()));
     for (v1::ThingChange& change : *commit.mutable_changes()) {
@@ -274,7 +305,7 @@ v1::GetOverviewResponse MakeOwnOverview(NodeRunner& runner, NodeId self, Invento
   auto quorum_answer = Ask<v1::DescribeQuorumResponse>(
       runner, Lane::kUrgent, v1::DescribeQuorumRequest(), &ClientRequests::HandleDescribeQuorum);
   auto node_answer = AskNode(runner);
-  std::array<CommitsAnswer, 2> commits_answers = {AskCommits(runner, kSeldom),
+  std::array<CommitsAnswer, 2> commits_answers = {AskCommits(runner, OtherKinds(kOften)),
                                                   AskCommits(runner, kOften)};
   Overview out;
   Overview::Controller& controller = *out.add_controllers();
@@ -297,9 +328,12 @@ v1::GetOverviewResponse MakeOwnOverview(NodeRunner& runner, NodeId self, Invento
   }
   Commits commits;
   for (CommitsAnswer& answer : commits_answers) {
-    if (auto listed = Await(std::move(answer), until); listed.has_value() && listed->ok()) {
-      const bool has_more = !(*listed)->page().next_page_token().empty();
-      out.set_has_more_commits(out.has_more_commits() || has_more);
+    auto listed = Await(std::move(answer), until);
+    const bool was_read = listed.has_value() && listed->ok();
+    if (!was_read || !CoversHistory(**listed)) {
+      out.set_has_more_commits(true);
+    }
+    if (was_read) {
       Gather(**std::move(listed), commits);
     }
   }
