@@ -1,38 +1,26 @@
 // Renders brokers. Heartbeats and lag come from /api/overview, because only the leader knows them.
-import {badge, el, facts, note, section, separated, styled, summary, table} from './dom.js';
+import {badge, el, facts, note, section, styled, summary, table} from './dom.js';
 import {NONE, ago, count, digits, number} from './format.js';
 import {brokerLink, emptyText, pager, sorter} from './route.js';
-
-const MAX_UNHEALTHY = 10;  // rows on the overview
-const STATES = {
-  STATE_ACTIVE: 'active',
-  STATE_FENCED: 'fenced',
-  STATE_DRAINED: 'drained',
-  STATE_STOPPING: 'shutting-down',
-  STATE_ABSENT: 'absent',
-};
-
-const isUnavailable = ({state}) => state === 'STATE_FENCED' || state === 'STATE_STOPPING';
+import {statusOf} from './status.js';
 
 // Returns `broker` with the fields that the overview has for it.
 function withLiveness(broker, overview) {
   const brokerId = number(broker.brokerId);
   const live = (overview.brokers || []).find((other) => number(other.brokerId) === brokerId) || {};
+  const hasOffset = 'appliedOffset' in live;
   return {
     ...broker,
-    ...live,
-    brokerId,
+    lastRejection: live.lastRejection,
     isLagging: (overview.health?.lagging_brokers || []).includes(brokerId),
-    lag: 'appliedOffset' in live ? digits(Math.max(0, number(overview.endOffset) - number(live.appliedOffset))) : NONE,
+    applied: hasOffset ? live.appliedOffset : NONE,
+    lag: hasOffset ? count(Math.max(0, number(overview.endOffset) - number(live.appliedOffset)), 'record') : NONE,
     heartbeat: 'lastHeartbeatAgeMs' in live ? ago(number(live.lastHeartbeatAgeMs)) : NONE,
   };
 }
 
-function status(broker) {
-  const state = STATES[broker.state] || NONE;
-  return [separated([isUnavailable(broker) ? badge('bad', state) : state, broker.isLagging && badge('warn', 'lagging')], ' '),
-          note(broker.lastRejection && styled('bad name', `Cannot apply a record: ${broker.lastRejection}`))];
-}
+const status = (broker) =>
+  [statusOf(broker), note(broker.lastRejection && styled('bad name', `Cannot apply a record: ${broker.lastRejection}`))];
 
 function inSync(broker) {
   const replicas = number(broker.replicaCount);
@@ -45,6 +33,7 @@ function brokerTable(brokers) {
     ['Broker', '', (broker) => brokerLink(broker.brokerId)],
     brokers.some(({name}) => name) && ['Name', 'name', (broker) => broker.name || NONE],
     ['State', '', status],
+    ['Applied offset', 'number wide', (broker) => broker.applied],
     ['Lag', 'number', (broker) => styled(broker.isLagging && 'warn', broker.lag)],
     ['Last heartbeat', 'number wide', (broker) => broker.heartbeat],
     ['Replicas in sync', 'number', inSync],
@@ -53,22 +42,24 @@ function brokerTable(brokers) {
   ].filter(Boolean), brokers);
 }
 
-export function unhealthyBrokersSection(overview) {
-  const brokers = (overview.brokers || []).map((broker) => withLiveness(broker, overview))
-      .filter((broker) => isUnavailable(broker) || broker.isLagging || broker.lastRejection);
-  return brokers.length > 0 && section('unhealthy-brokers', 'Unhealthy brokers',
-      brokers.length > MAX_UNHEALTHY && summary(`Showing the first ${count(MAX_UNHEALTHY, 'broker')}.`),
-      brokerTable(brokers.slice(0, MAX_UNHEALTHY)));
+// `unhealthy` is the part of /api/counts that has the first page of these brokers.
+export function unhealthyBrokersSection(overview, {unhealthy}) {
+  return unhealthy?.brokers.length > 0 && section('unhealthy-brokers', 'Unhealthy brokers',
+      unhealthy.next && summary(`Showing the first ${count(unhealthy.brokers.length, 'broker')}.`),
+      brokerTable(unhealthy.brokers.map((broker) => withLiveness(broker, overview))));
 }
 
-export function brokersSections(page, route, overview) {
+export function brokersSections(page, route, overview, counts) {
   const {brokers, next} = page;
   const isFiltered = route.parameters.search || route.parameters.from;
   const reported = (overview.brokers || []).length;
+  const hasNames = route.parameters.sort === 'name' || brokers.some(({name}) => name);
+  const orders = [['', 'by ID'], hasNames && ['name', 'by name'], ['lag', 'most lag'], ['replicas', 'most replicas'],
+                  ['out-of-sync', 'most out of sync']];
   return [
-    !isFiltered && unhealthyBrokersSection(overview),
+    !isFiltered && unhealthyBrokersSection(overview, counts),
     section('brokers', 'Brokers',
-        (route.parameters.sort || brokers.some(({name}) => name)) && sorter('brokers', route, [['', 'by ID'], ['name', 'by name']], page),
+        sorter('brokers', route, orders.filter(Boolean), page),
         reported < number(overview.brokerCount) &&
             summary(`Lag and heartbeats are shown for at most ${count(reported, 'broker')}, unhealthy ones first.`),
         brokerTable(brokers.map((broker) => withLiveness(broker, overview))) ||
@@ -84,7 +75,8 @@ export function brokerSection(described, overview) {
   return section('broker', `Broker ${broker.brokerId}`, facts([
     ['Name', broker.name],
     ['State', status(broker)],
-    ['Lag (records)', broker.lag],
+    ['Applied offset', broker.applied],
+    ['Lag', broker.lag],
     ['Last heartbeat', broker.heartbeat],
     ['Replicas in sync', inSync(broker)],
     ['Partitions led', 'leaderCount' in broker && digits(broker.leaderCount)],

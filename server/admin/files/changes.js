@@ -1,6 +1,7 @@
 // Renders the recent commits.
-import {note, section, summary, table} from './dom.js';
+import {badge, note, section, summary, table} from './dom.js';
 import {NONE, ago, count, number} from './format.js';
+import {withCode} from './status.js';
 
 const MAX_DESCRIBED = 3;  // groups of changes per commit
 const EFFECTS = {EFFECT_MADE: 'created', EFFECT_REMOVED: 'deleted', EFFECT_SET: 'set'};
@@ -8,12 +9,13 @@ const EFFECTS = {EFFECT_MADE: 'created', EFFECT_REMOVED: 'deleted', EFFECT_SET: 
 const word = (name, prefix) => (name || '').replace(prefix, '').toLowerCase().replaceAll('_', ' ');
 
 // `change` is the first of `size` consecutive changes to the partitions of one topic, or a single change.
-function resourceText(change, size) {
+// If `isCut`, the server has omitted the changes that follow.
+function resourceText({first: change, size, isCut}) {
   const kind = word(change.kind, 'THING_KIND_');
   const name = change.name || '';
   switch (kind) {
     case 'partition':
-      return size === 1 ? `partition ${number(change.partitionIndex)} of ${name}` : `${size} partitions of ${name}`;
+      return size === 1 ? `partition ${number(change.partitionIndex)} of ${name}` : `${isCut ? 'at least ' : ''}${size} partitions of ${name}`;
     case 'entry':
       return `entry ${name}${change.namespace ? ` in namespace ${change.namespace}` : ''}`;
     case 'entry limits':
@@ -31,7 +33,8 @@ function resourceText(change, size) {
   }
 }
 
-function changeText(change, size) {
+function changeText(group) {
+  const change = group.first;
   const effect = EFFECTS[change.effect] || 'changed';
   if (change.kind === 'THING_KIND_LEADER') {
     return `node ${change.name} became the leader`;
@@ -40,7 +43,7 @@ function changeText(change, size) {
     const event = {created: 'registered', deleted: 'was unregistered'}[effect];
     return `broker ${change.name} ${event || (change.state ? `is ${change.state}` : 'changed')}`;
   }
-  return `${effect} ${resourceText(change, size)}`;
+  return `${effect} ${resourceText(group)}`;
 }
 
 function commitText(commit) {
@@ -54,9 +57,12 @@ function commitText(commit) {
       groups.push({first: change, size: 1});
     }
   }
+  if (groups.length > 0) {
+    groups.at(-1).isCut = commit.changes.length < number(commit.changeCount);
+  }
   const shown = groups.slice(0, MAX_DESCRIBED);
   const more = number(commit.changeCount) - shown.reduce((sum, group) => sum + group.size, 0);
-  return shown.map((group) => changeText(group.first, group.size)).join(', ') +
+  return shown.map(changeText).join(', ') +
       (more > 0 ? ` and ${count(more, 'more change')}` : '');
 }
 
@@ -64,8 +70,11 @@ export function changesSection(overview) {
   const commits = overview.commits || [];
   const title = 'Changes in the last 15 minutes';
   const omission = overview.quorum.dataPlane?.tenantCount > 0 && ' Writes to the keys of tenants are not listed.';
+  const useCli = overview.hasMoreCommits && withCode(' Run `kvorumctl history` for all changes.');
   if (commits.length === 0) {
-    return section('changes', title, summary('There were no changes.', omission));
+    return section('changes', title, overview.hasMoreCommits
+        ? summary(badge('warn', 'unknown'), ' The changes could not be read, because the controller is busy or has written too much since.', useCli)
+        : summary('There were no changes.', omission));
   }
   const columns = [
     ['Time', 'time', (commit) => new Date(number(commit.appendTimeMs)).toLocaleTimeString('en-GB')],
@@ -78,7 +87,7 @@ export function changesSection(overview) {
   }
   const age = number(overview.timeMs) - number(commits[0].appendTimeMs);
   return section('changes', title,
-      summary(overview.hasMoreCommits && 'More than ', `${count(commits.length, 'commit')}. The latest was ${ago(age)}.`,
-              !hasCallers && ' Callers are recorded only with TLS.', omission),
+      summary(overview.hasMoreCommits && [badge('info', 'incomplete'), ' '],
+              `${count(commits.length, 'commit')}. The latest was ${ago(age)}.`, useCli, !hasCallers && ' Callers are recorded only with TLS.', omission),
       table(columns, commits));
 }

@@ -1,6 +1,6 @@
 // Renders the table of controllers.
 import {badge, note, section, styled, table} from './dom.js';
-import {NONE, ago, bytes, digits, number} from './format.js';
+import {NONE, ago, bytes, count, number} from './format.js';
 import {isLeaderView} from './status.js';
 
 const DISK_STATES = {
@@ -41,7 +41,7 @@ export function controllersSection(overview) {
   const isLeader = (replica) => hasLeader && replica.nodeId === quorum.header.leaderId;
   const report = (replica) => (overview.controllers || []).find(({nodeId}) => nodeId === replica.nodeId) || {};
   const lag = (replica) => (!hasLeader || isLeader(replica) || number(replica.logEndOffset) < 0
-      ? NONE : digits(Math.max(0, number(quorum.logEndOffset) - number(replica.logEndOffset))));
+      ? NONE : count(Math.max(0, number(quorum.logEndOffset) - number(replica.logEndOffset)), 'record'));
   const isDown = (replica) => (overview.health?.down_voters || []).includes(number(replica.nodeId));
   const withRole = (replicas, role) => (replicas || []).map((replica) => ({...replica, role}));
   return section('controllers', 'Controllers', table([

@@ -1,8 +1,6 @@
 // Builds and updates elements. Data from the server is untrusted, so strings become text nodes only.
 
-// Creates an element. Children may be nested arrays. Empty children and attributes are skipped.
-export function el(tag, attributes, ...children) {
-  const element = document.createElement(tag);
+function fill(element, attributes, children) {
   for (const [name, value] of Object.entries(attributes)) {
     if (value) {
       element.setAttribute(name, value);
@@ -11,6 +9,11 @@ export function el(tag, attributes, ...children) {
   element.append(...children.flat(Infinity).filter((child) => child || child === 0));
   return element;
 }
+
+// These create an element. Children may be nested arrays. Empty children and attributes are skipped.
+export const el = (tag, attributes, ...children) => fill(document.createElement(tag), attributes, children);
+export const svg = (tag, attributes, ...children) =>
+  fill(document.createElementNS('http://www.w3.org/2000/svg', tag), attributes, children);
 
 function patchAttributes(current, wanted) {
   for (const name of new Set([...current.getAttributeNames(), ...wanted.getAttributeNames()])) {
@@ -48,8 +51,10 @@ export const summary = (...children) => el('p', {class: 'summary'}, children);
 export const note = (text) => text && el('small', {}, text);
 export const styled = (style, ...children) => el('span', {class: style}, children);
 export const badge = (style, text) => styled(`badge ${style}`, text);
-export const bar = (value, max, text) =>
-  [el('meter', {value: String(value), max: String(Math.max(max, 1)), class: 'wide', 'aria-hidden': 'true'}), ' ', text];
+export const notice = (...children) => el('p', {class: 'notice', role: 'status'}, children);
+// `thresholds` can have the attributes `low`, `high` and `optimum`, by which the browser colors the bar.
+export const bar = (value, max, text, thresholds = {}) =>
+  [el('meter', {value: String(value), max: String(Math.max(max, 1)), ...thresholds, class: 'wide', 'aria-hidden': 'true'}), ' ', text];
 export const separated = (items, separator) => items.filter(Boolean).map((item, i) => [i > 0 && separator, item]);
 
 // Returns a list of [label, value] pairs, without those whose value is missing.

@@ -1,5 +1,5 @@
 // Polls the controller and renders the current view.
-import {badge, el, patch, styled} from './dom.js';
+import {badge, el, notice, patch, styled} from './dom.js';
 import {ago, count, number} from './format.js';
 import {currentRoute, href} from './route.js';
 import {bannerContent, bannerOf, countTiles, problemsOf, staleBanner} from './status.js';
@@ -26,7 +26,7 @@ async function get(url) {
     throw new Error('This controller did not respond.');
   });
   if (!response.ok) {
-    throw new Error(await response.text());
+    throw new Error(await response.text() || `This controller responded with status ${response.status}.`);
   }
   return response.json();
 }
@@ -71,7 +71,7 @@ function lagNotice([response]) {
 }
 
 function showView({responses, error}) {
-  patch(byId('view'), error ? el('p', {class: 'notice', role: 'status'}, error.message)
+  patch(byId('view'), error ? notice(error.message)
       : [lagNotice(responses), currentView().render(responses, {...latest, route: currentRoute()})]);
   if (savedScroll !== undefined) {
     window.scrollTo(0, savedScroll);
@@ -97,11 +97,15 @@ async function loadView() {
 
 async function poll() {
   try {
-    // A failure keeps the previous data, and the banner reports its age.
-    const [overview, counts] = await Promise.all(['/api/overview', '/api/counts'].map((url) => get(url).catch(() => null)));
+    // A failure of the overview keeps the previous data, and the banner reports its age.
+    const {restricted, listsTopics} = latest?.counts || {};
+    const [overview, counts] = await Promise.all([
+      get('/api/overview').catch(() => null),
+      get('/api/counts').catch((error) => ({restricted, listsTopics, error: error.message})),
+    ]);
     if (overview) {
       const earlierEndOffset = number(latest?.overview.endOffset);
-      latest = {overview, counts: counts || latest?.counts || {}, receivedAt: performance.now(), earlierEndOffset};
+      latest = {overview, counts, receivedAt: performance.now(), earlierEndOffset};
       showBanner();
       await loadView();
     }

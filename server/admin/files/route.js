@@ -18,6 +18,9 @@ export const href = (view, parameters = {}) => withQuery(`#${view}`, parameters)
 export const link = (view, parameters, ...children) => el('a', {href: href(view, parameters)}, children);
 export const topicLink = (name) => link('topic', {name}, name);
 export const brokerLink = (id) => link('broker', {id}, String(id));
+export const sessionLink = (id) => link('session', {id}, id);
+export const lockLink = (namespace, key) => link('lock', {namespace, key}, key);
+export const namespaceLink = (name) => link('namespace', {name}, name || '(default)');
 
 // Returns links to the neighboring pages. `next` is the server's cursor, which is absent on the last page.
 export function pager({view, parameters}, next) {
@@ -33,13 +36,13 @@ export function pager({view, parameters}, next) {
 }
 
 // Returns links that sort a list. An order is [the value of the `sort` parameter, its label].
-export function sorter(view, route, orders, {isCut}) {
-  const {search, sort} = route.parameters;
+export function sorter(view, route, orders, {isCut}, name = view) {
+  const {sort, ...others} = route.parameters;
   const choice = ([order, label]) => el('a', {
-    href: href(view, {search, sort: order}),
+    href: href(view, {...others, sort: order, from: ''}),
     'aria-current': order === (sort || '') && 'true',
   }, label);
-  return [el('nav', {class: 'filters', 'aria-label': `Order of ${view}`}, orders.map(choice)),
+  return [el('nav', {class: 'filters', 'aria-label': `Order of ${name}`}, orders.map(choice)),
           isCut && summary('Showing only the first 50 in this order.')];
 }
 

@@ -1,18 +1,16 @@
 // Renders topics, their partitions and reassignments.
 import {badge, el, facts, note, section, separated, styled, summary, table} from './dom.js';
-import {NONE, ago, count, digits, number} from './format.js';
+import {NONE, ago, count, digits, duration, number} from './format.js';
 import {placementSections, rate} from './placement.js';
-import {brokerLink, emptyText, href, link, pager, topicLink} from './route.js';
+import {brokerLink, emptyText, href, link, pager, sorter, topicLink} from './route.js';
+import {findingsOf, statusOf} from './status.js';
 
 const MAX_UNHEALTHY = 10;  // rows on the overview, if the topic list can show the rest
 
-// The value of the `filter` parameter, its label, its CSS class and the field that counts its partitions.
-const CONDITIONS = [
-  ['offline', 'offline', 'bad', 'leaderlessPartitionCount'],
-  ['under-min-isr', 'below min ISR', 'bad', 'underMinIsrPartitionCount'],
-  ['under-replicated', 'under-replicated', 'warn', 'underReplicatedPartitionCount'],
-  ['reassigning', 'reassigning', 'info', 'reassigningPartitionCount'],
-];
+// The value of the `filter` parameter, and its label.
+const FILTERS = [['', 'all'], ['offline', 'offline'], ['under-min-isr', 'below min ISR'], ['under-replicated', 'under-replicated'],
+                 ['reassigning', 'reassigning']];
+const ORDERS = [['', 'by name'], ['partitions', 'most partitions'], ['replication', 'highest replication factor']];
 
 const brokerLinks = (ids) => (ids.length === 0 ? NONE : separated(ids.map(brokerLink), ', '));
 const leaderCell = ({leader}) => (number(leader) < 0 ? styled('bad', 'none') : brokerLink(number(leader)));
@@ -23,11 +21,8 @@ function filters({view, parameters}) {
     href: href(view, {...parameters, filter, from: ''}),
     'aria-current': filter === (parameters.filter || '') && 'true',
   }, label);
-  return el('nav', {class: 'filters', 'aria-label': 'Filter'}, [['', 'all'], ...CONDITIONS].map(choice));
+  return el('nav', {class: 'filters', 'aria-label': 'Filter'}, FILTERS.map(choice));
 }
-
-const topicStatus = (topic) => badges(CONDITIONS.map(([, label, style, field]) =>
-  topic[field] > 0 && badge(style, `${digits(topic[field])} ${label}`)));
 
 function partitionStatus(partition) {
   return [badges([
@@ -38,15 +33,16 @@ function partitionStatus(partition) {
   ]), note(partition.elr.length > 0 && ['Eligible leaders: ', brokerLinks(partition.elr)])];
 }
 
-export function topicsSection(title, {topics, next}, route) {
+export function topicsSection(title, page, route) {
+  const {topics, next} = page;
   const {search, filter, id, from} = route.parameters;
   const isFiltered = search || filter || id || from;
-  return section('topics', title, filters(route), table([
+  return section('topics', title, filters(route), sorter(route.view, route, ORDERS, page, 'topics'), table([
     ['Topic', 'name', ({name}) => link('topic', {name, filter}, name)],
     ['Partitions', 'number', (topic) => digits(topic.partitionCount)],
-    ['Replication factor', 'number wide', (topic) => topic.replicationFactor],
-    ['Min ISR', 'number wide', (topic) => topic.minInsyncReplicas],
-    ['Status', '', topicStatus],
+    ['Replication factor', 'number wide', (topic) => (topic.exclusive ? NONE : topic.replicationFactor)],
+    ['Min ISR', 'number wide', (topic) => (topic.exclusive ? NONE : topic.minInsyncReplicas)],
+    ['Status', '', statusOf],
   ], topics) || summary(emptyText(next, isFiltered ? 'No topics match.' : 'There are no topics.')), pager(route, next));
 }
 
@@ -58,9 +54,10 @@ const REPLICA_COLUMNS = [
   ['Status', '', partitionStatus],
 ];
 
-function ownerState({ownerId, ownerState: state, nextOwnerName}) {
+function ownerState({ownerId, ownerState: state, nextOwnerName, isUnserved}) {
   const isNormal = state === 'open' || state === 'claimed';
-  return [isNormal ? state : badge(ownerId < 0 ? 'bad' : 'warn', state), note(nextOwnerName && `Moving to ${nextOwnerName}`)];
+  return [isNormal ? state : badge(ownerId < 0 ? 'bad' : 'warn', state), isUnserved && [' ', badge('bad', 'not served')],
+          note(nextOwnerName && `Moving to ${nextOwnerName}`)];
 }
 
 const OWNER_COLUMNS = [
@@ -77,21 +74,24 @@ const STANDBY_COLUMN = ['Standby', 'name', ({standbyName, isStandbyPrepared}) =>
 const ownerColumns = ({hottest, hasStandbys}) =>
   [...OWNER_COLUMNS, hottest.length > 0 && LOAD_COLUMN, hasStandbys && STANDBY_COLUMN].filter(Boolean);
 
-export function topicSections(topic, route) {
+export function topicSections(topic, route, overview) {
+  const unserved = (findingsOf(overview).unservedPartitions || []).filter((partition) => partition.topic === topic.name)
+      .map(({partitionIndex}) => number(partitionIndex));
+  const partitions = topic.partitions.map((partition) => ({...partition, isUnserved: unserved.includes(partition.partitionIndex)}));
   return [
     section('topic', `Topic ${topic.name}`, facts([
       ['Partitions', digits(topic.partitionCount)],
       ['Kind', topic.exclusive && 'exclusive'],
       ['Replication factor', !topic.exclusive && topic.replicationFactor],
       ['Min ISR', !topic.exclusive && topic.minInsyncReplicas],
-      ['Status', !topic.exclusive && topicStatus(topic)],
+      ['Status', statusOf(topic)],
       ['Topic ID', topic.topicId],
     ])),
     topic.exclusive && placementSections(topic),
     section('partitions', 'Partitions', filters(route), table([
       ['Partition', '', (partition) => partition.partitionIndex],
       ...(topic.exclusive ? ownerColumns(topic) : REPLICA_COLUMNS),
-    ], topic.partitions) || summary(emptyText(topic.next, 'No partitions match.')), pager(route, topic.next)),
+    ], partitions) || summary(emptyText(topic.next, 'No partitions match.')), pager(route, topic.next)),
   ];
 }
 
@@ -112,6 +112,19 @@ export function reassignmentsSection(page, route, moreColumns) {
     ['Target in sync', 'number', (partition) => `${inSync(partition).length} of ${target(partition).length}`],
     ...moreColumns,
   ], partitions) || summary(emptyText(next, empty)), pager(route, next));
+}
+
+// Lists the partitions of exclusive topics that have a node, but have not been open for longer than a lease.
+export function unservedPartitionsSection(overview, listsTopics) {
+  const {unservedPartitions: partitions = [], unservedPartitionCount: total} = findingsOf(overview);
+  return partitions.length > 0 && section('unserved', 'Partitions that are not served',
+      partitions.length < number(total) && summary(`Showing the first ${count(partitions.length, 'partition')}.`),
+      table([
+        ['Topic', 'name', ({topic}) => (listsTopics ? topicLink(topic) : topic)],
+        ['Partition', '', (partition) => number(partition.partitionIndex)],
+        listsTopics && ['Node', 'name', ({nodeName}) => nodeName || NONE],
+        ['Not open for', 'number', ({durationMs}) => duration(number(durationMs))],
+      ].filter(Boolean), partitions));
 }
 
 // Lists the offline and under-replicated partitions of /api/overview.
