@@ -21,7 +21,7 @@ async function freePorts(count) {
 export class Cluster {
   // Enables TLS and ACLs if `isSecure`. `flags(node)` returns extra flags for a controller.
   static async start(programs, size, {isSecure = false, flags = () => []} = {}) {
-    const ports = await freePorts(4 * size);
+    const ports = await freePorts(5 * size);
     const cluster = new Cluster();
     cluster.programs = programs;
     cluster.directory = fs.mkdtempSync(path.join(os.tmpdir(), 'kvorum-page-'));
@@ -31,10 +31,11 @@ export class Cluster {
       id: i + 1,
       directory: path.join(cluster.directory, `controller-${i + 1}`),
       directoryId: randomUUID(),
-      client: `127.0.0.1:${ports[4 * i]}`,
-      controller: `127.0.0.1:${ports[4 * i + 1]}`,
-      http: `127.0.0.1:${ports[4 * i + 2]}`,
-      etcd: `127.0.0.1:${ports[4 * i + 3]}`,  // for the flag --etcd-listener
+      client: `127.0.0.1:${ports[5 * i]}`,
+      controller: `127.0.0.1:${ports[5 * i + 1]}`,
+      http: `127.0.0.1:${ports[5 * i + 2]}`,
+      etcd: `127.0.0.1:${ports[5 * i + 3]}`,  // for the flag --etcd-listener
+      sparePort: ports[5 * i + 4],
     }));
     const certificates = path.join(cluster.directory, 'certificates');
     if (isSecure) {
@@ -52,6 +53,16 @@ export class Cluster {
                     ...security(node), ...flags(node));
     }
     return cluster;
+  }
+
+  // Runs `test` with a new cluster, and then stops that.
+  static async run(programs, size, options, test) {
+    const cluster = await Cluster.start(programs, size, options);
+    try {
+      await test(cluster);
+    } finally {
+      await cluster.stop();
+    }
   }
 
   get endpoints() {

@@ -12,10 +12,15 @@ import {setTimeout} from 'node:timers/promises';
 import {fileURLToPath} from 'node:url';
 
 import {BrokerFleet} from './broker_fleet.mjs';
+import {testChanges, testUnreadViews} from './changes.mjs';
+import {testClients} from './clients.mjs';
 import {Cluster} from './cluster.mjs';
 import {checkNamedNodes, checkUnassignedTopic} from './exclusive.mjs';
+import {testDrainedBroker, testUnservedPartition} from './health.mjs';
+import {browseManyBrokers, browseManyTopics, createTopics, topicName} from './large.mjs';
 import {loadPrerequisites} from './prerequisites.mjs';
-import {testTenants} from './tenants.mjs';
+import {checkRestrictedViews} from './secured.mjs';
+import {testTenantStates, testTenants} from './tenants.mjs';
 
 const MARKUP = '<img src="http://192.0.2.1/x" onerror="alert(1)"><script>alert(2)</script>';
 const FLAGS = ['--disable-quic', '--no-first-run', '--disable-background-networking', '--disable-component-update',
@@ -151,7 +156,7 @@ test('a topic leads to its partitions, and those lead to their brokers', async (
   await follow('#topics', 'orders');
   await sees('#partitions tbody', /^(\s*\d\s+[12]\s+0\s+(1, 2|2, 1)\s+(1, 2|2, 1)\s+healthy){3}$/);
   await follow('#partitions', '2');
-  await sees('#broker', /^Broker 2\s+State\s+active[^]*Last heartbeat\s+just now\s+Replicas in sync\s+3 of 3/);
+  await sees('#broker', /^Broker 2\s+State\s+active\s+Applied offset\s+[1-9]\d*\s+Lag\s+\d+ records?\s+Last heartbeat\s+just now\s+Replicas in sync\s+3 of 3/);
   await sees('#topics', /orders/);
   await page.goBack();
   await page.reload();
@@ -242,7 +247,7 @@ test('whatever people write is shown as text', async () => {
     return value && typeof value === 'object' ? Object.fromEntries(Object.entries(value).map(([k, v]) => [k, spoil(v)]))
                                               : value;
   };
-  whole.brokers[0].lastRejection = 'rejected';
+  whole.brokers.forEach((broker) => { broker.lastRejection = 'rejected'; });
   whole.partitions = [{topic: 'orders', leader: -1, missing: [2]}];
   for (const change of whole.commits.flatMap((commit) => commit.changes || [])) {
     Object.assign(change, {state: 's', setting: 's', namespace: 'n'});
@@ -251,7 +256,8 @@ test('whatever people write is shown as text', async () => {
   await page.route('**/api/*', async (route) => route.fulfill({
     json: spoil(route.request().url().endsWith('overview') ? whole : await (await route.fetch()).json()),
   }));
-  await sees('#unhealthy-brokers', /Cannot apply a record: <img src=/);
+  await go('brokers');
+  await sees('#brokers', /Cannot apply a record: <img src=/);
   for (const [fragment, selector] of [
     ['overview', '#unhealthy'], ['overview', '#cluster'], ['overview', '#banner'], ['overview', '#problems'],
     ['topics', '#topics'], ['topic?name=orders', '#topic'], ['brokers', '#brokers'], ['broker?id=1', '#broker'],
@@ -268,7 +274,7 @@ test('whatever people write is shown as text', async () => {
 test('the files have no way in for markup', () => {
   for (const file of fs.readdirSync(sources)) {
     assert.doesNotMatch(fs.readFileSync(path.join(sources, file), 'utf8'),
-                        /innerHTML|outerHTML|insertAdjacentHTML|document\.write|\beval\b|new Function|\son\w+=|style=|https?:/,
+                        /innerHTML|outerHTML|insertAdjacentHTML|document\.write|\beval\b|new Function|\son\w+=|style=|https?:(?!\/\/www\.w3\.org\/2000\/svg')/,
                         file);
   }
 });
@@ -327,8 +333,9 @@ test('where rights count there is a page only if the settings say so', async () 
     const tenant = JSON.parse((await request(open_[0], {path: '/api/tenant?name=shop'})).body);
     assert.deepEqual([tenant.keyCount, tenant.bindings], [0, undefined]);
     await inspect('secured', shown);
+    await checkRestrictedViews(secured, shown);
     for (const route of ['/api/topics', '/api/topic?name=orders', '/api/reassignments', '/api/sessions', '/api/locks', '/api/subscribers',
-      '/api/namespaces']) {
+      '/api/namespaces', '/api/namespace', '/api/lock?key=a', '/api/session?id=a']) {
       assert.match((await request(open_[0], {path: route})).body, /when authorization is on/, route);
     }
     await shown.getByRole('link', {name: 'Topics', exact: true}).click();
@@ -363,68 +370,6 @@ test('the page turns grey when nobody answers', async () => {
   await inspect('stale');
   assert.deepEqual(strangers.filter((what) => !what.includes('Failed to fetch')), []);
 });
-
-const topicName = (i) => `${['orders', 'payments', 'clicks', 'audit'][i % 4]}.${String(i).padStart(5, '0')}`;
-
-// Creates 10,000 topics. Topic i has two partitions on three consecutive brokers, starting with i % 100 + 1.
-async function createTopics(large, fleet) {
-  const assignments = (count, first) => Array.from({length: count}, (_, partitionIndex) =>
-    ({partitionIndex, replicas: [0, 1, 2].map((k) => (first(partitionIndex) + k) % 100 + 1)}));
-  const topics = Array.from({length: 9998}, (_, i) => ({name: topicName(i), assignments: assignments(2, () => i)}));
-  topics.push({name: 'wide', assignments: assignments(500, (index) => index)},
-              {name: `z${'_long'.repeat(49)}`, assignments: [{replicas: [50]}]});
-  const file = path.join(large.directory, 'topics.json');
-  while (topics.length > 0) {
-    fs.writeFileSync(file, JSON.stringify({operations: [{createTopics: {topics: topics.splice(0, 1000)}}]}));
-    await large.ctl('commit', '--file', file);
-    await fleet.heartbeat();
-  }
-}
-
-async function browseManyTopics() {
-  await follow('#tabs', 'Topics');
-  await sees('#topics tbody', /^audit.00003/);
-  assert.equal(await rowCount('#topics'), 50);
-  await inspectBothWidths('large-topics');
-  await follow('.pager', 'Next');
-  await sees('#topics tbody', /^audit.00203/);
-  await page.keyboard.press('Enter');  // the focus is still on Next
-  await sees('#topics tbody', /^audit.00403/);
-  await follow('.pager', 'Previous');
-  await sees('#topics tbody', /^audit.00203/);
-  await page.getByRole('searchbox').pressSequentially('MENTS.0999');
-  await sees('#topics tbody', /^payments.09993\s[^\n]*\npayments.09997\s[^\n]*$/);
-  await page.waitForResponse(/api\/topics/);  // the next poll
-  assert.equal(await page.evaluate(() => document.activeElement.value), 'MENTS.0999');
-  await page.getByRole('searchbox').fill(MARKUP);
-  await sees('#topics', /No topics match/);
-  await page.locator('#counts').getByText('Offline partitions').click();
-  await sees('#topics tbody', /^z(_long)+\s[^\n]*1 offline[^\n]*$/);
-  await inspectBothWidths('large-offline');
-  await go('topic?name=wide');
-  await sees('#partitions tbody', /^0\s+1\s+0\s+1, 2, 3\s+1, 2, 3\s+healthy/);
-  assert.equal(await rowCount('#partitions'), 50);
-  await follow('.filters', 'under-replicated');
-  await sees('#partitions tbody', /^47\s+48\s+\d\s+48, 49, 50\s+48, 49\s+under-replicated/);
-  assert.equal(await rowCount('#partitions'), 15);
-  await inspectBothWidths('large-topic');
-}
-
-async function browseManyBrokers() {
-  await follow('#tabs', 'Brokers');
-  await sees('#brokers tbody', /\n50\s+fenced/);
-  assert.equal(await rowCount('#brokers'), 50);
-  await follow('.pager', 'Next');
-  await sees('#brokers tbody', /^51\s[^]*\n77\s+active lagging[^]*\n100\s/);
-  assert.equal(await page.locator('#brokers .badge').count(), 1);
-  await page.getByRole('searchbox').fill('broker-7');
-  await sees('#brokers tbody', /^7\s[^]*\n79\s[^\n]*$/);
-  await inspectBothWidths('large-brokers');
-  await follow('#brokers', '77');
-  await sees('#broker', /active lagging[^]*rack-2[^]*PLAINTEXT broker-77.example:9092/);
-  await sees('#topics tbody', /^audit.00075/);
-  await inspectBothWidths('large-broker');
-}
 
 test('an exclusive topic shows its owners, loads, standbys and moves', async () => {
   const own = await Cluster.start(programs, 1);
@@ -470,8 +415,9 @@ test('the console works with 10,000 topics and 100 brokers', async () => {
     await sees('#counts', /100\s+Brokers\s+1\s+Unavailable brokers\s+10,000\s+Topics\s+20,497\s+Partitions\s+1\s+Offline[^]*60\s+Reassigning/);
     await sees('#unhealthy-brokers tbody', /^50\s+fenced[^]*\n77\s+active lagging/, 30_000);
     await inspectBothWidths('large');
-    await browseManyTopics();
-    await browseManyBrokers();
+    const steps = {sees, follow, go, rowCount, inspectBothWidths, markup: MARKUP};
+    await browseManyTopics(page, steps);
+    await browseManyBrokers(page, steps);
     await follow('#tabs', 'Reassignments');
     await sees('#reassignments tbody', /^(\s*orders.\d+\s+1\s+1, 2, 9\s+9\s+3\s+2 of 3){50}$/);
     await follow('.pager', 'Next');
@@ -492,7 +438,16 @@ test('the console works with 10,000 topics and 100 brokers', async () => {
   }
 });
 
-test('the first page shows the store and the tenants, but no key or value', async () => {
+// Each of these starts its own cluster. `show(node)` opens and returns the page on which the other functions work.
+for (const [name, run] of [
+  ['the first page shows the store and the tenants, but no key or value', testTenants],
+  ['a tenant is called serving only if a client can use it', testTenantStates],
+  ['namespaces, locks and sessions link to each other, and all their texts are searched', testClients],
+  ['recent changes count all partitions, and list the limits of entries', testChanges],
+  ['a part that could not be read says so', testUnreadViews],
+  ['a drained broker is unavailable while an offline partition needs it', testDrainedBroker],
+  ['an exclusive topic with an unserved partition is not healthy', testUnservedPartition],
+]) {
   const show = async (node) => { await page?.close(); page = await open(node); return page; };
-  await testTenants(programs, {show, sees, follow, go, request, inspectBothWidths});
-});
+  test(name, () => run(programs, {show, sees, follow, go, request, inspectBothWidths}));
+}
