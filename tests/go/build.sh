@@ -9,4 +9,5 @@ source "$(dirname "$0")/environment.sh"
 for program in failure_driver node_driver scenario_steps small_broker store_driver; do
     go build -race -o "$bin/go_$program" "../../tests/go/$program.go"
 done
+go build -race -o "$bin/go_example_broker" ./example/broker
 go test -race -vet=off -c -o "$bin/go_library_test"
