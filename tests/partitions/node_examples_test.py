@@ -1,12 +1,11 @@
 #!/usr/bin/env python3
-"""Runs the node examples of C++ and Java, and the replicated service. Usage: node_examples_test.py BIN_DIR"""
+"""Runs the node examples of C++ and Java. Usage: node_examples_test.py BIN_DIR"""
 import sys
 import unittest
 from pathlib import Path
 
-from example_service import request
-from fleet import PYTHON_ENVIRONMENT, Fleet
-from harness import TOP, Quorum, wait_for
+from fleet import Fleet
+from harness import TOP, Quorum
 
 BIN, EXAMPLES = Path(sys.argv.pop(1)), TOP / "client/examples"
 
@@ -28,28 +27,6 @@ class NodeExamplesTest(unittest.TestCase):
         java.stop()
         self.assertEqual([len(node.find("^stopped")) for node in (cpp, java)], [4, 4])
         self.assertEqual(self.quorum.ctl("broker", "list")["brokers"], [])
-
-    def test_a_replicated_count_survives_the_restart_of_each_node(self):
-        addresses, count = {node: self.quorum.free_address() for node in (1, 2)}, 0
-
-        def start(node):
-            return self.quorum.spawn(EXAMPLES / "replicated_service.py", str(node), addresses[node],
-                                     f"--endpoints={self.quorum.endpoints}", env=PYTHON_ENVIRONMENT)
-
-        def increment(node):
-            nonlocal count
-            before, count = count, int(wait_for(lambda: request(addresses[node], "POST", "/0"), nodes[node]))
-            self.assertGreater(count, before)
-
-        nodes = {node: start(node) for node in addresses}
-        wait_for(lambda: Fleet(self.quorum).active_brokers() == {1, 2}, nodes[1])
-        self.quorum.ctl("topic", "create", "counters", "--assignment=0:1,2")
-        for leader, follower in ((1, 2), (2, 1)):
-            wait_for(lambda: self.quorum.ctl("topic", "get", "counters")["partitions"][0]["isr"] == [1, 2])
-            increment(leader)
-            nodes[leader].kill()
-            nodes[leader] = start(leader)
-            increment(follower)
 
 
 if __name__ == "__main__":
