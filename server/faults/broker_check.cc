@@ -6,13 +6,31 @@
 #include <utility>
 
 namespace kvorum::faults {
+namespace {
+
+void AwaitStart(Scorecard& card) {
+  constexpr std::chrono::seconds kToStart{30};
+  card.Await(Point::kRegisters, "did not register with this id at this cluster", kToStart);
+}
+
+}  // namespace
 
 BrokerCheck::BrokerCheck(Duration session_timeout, bool is_announced)
     : is_announced_(is_announced), card_(session_timeout) {
-  constexpr std::chrono::seconds kToStart{30};
   if (is_announced) {
-    card_.Await(Point::kRegisters, "did not register with this id at this cluster", kToStart);
+    AwaitStart(card_);
   }
+}
+
+void BrokerCheck::Succeed(const BrokerCheck& previous) {
+  card_ = previous.card_;
+  card_.Reopen();
+  AwaitStart(card_);
+  step_counts_ = previous.step_counts_;
+  if (previous.may_exit_ || previous.is_running()) {
+    predecessor_ = {.epoch = previous.epoch_.value_or(-1), .was_killed = !previous.may_exit_};
+  }
+  HoldSteps();
 }
 
 bool BrokerCheck::IsOfSuccessor(const v1::RegisterBrokerRequest& request,
@@ -39,7 +57,33 @@ void BrokerCheck::OnCall(const std::string& connection) {
   FailOverdue();
 }
 
+void BrokerCheck::CheckFirstRegistration(const v1::RegisterBrokerRequest& request) {
+  if (std::ranges::contains(request.features(), "metadata.version", &v1::SupportedFeature::name)) {
+    card_.Pass(Point::kFeatures);
+  } else {
+    card_.Fail(Point::kFeatures, "registered without metadata.version in its features");
+  }
+  if (!predecessor_.has_value()) {
+    return;
+  }
+  const auto [epoch, was_killed] = *predecessor_;
+  const bool claims_clean_stop = request.previous_broker_epoch() == epoch;
+  if (claims_clean_stop != was_killed) {
+    card_.Pass(was_killed ? Point::kCrashRestart : Point::kCleanRestart);
+  } else if (was_killed) {
+    card_.Fail(Point::kCrashRestart,
+               fmt::format("sent previous_broker_epoch {}, though that process was killed", epoch));
+  } else {
+    card_.Fail(Point::kCleanRestart,
+               fmt::format("sent previous_broker_epoch {} after the graceful stop of epoch {}",
+                           request.previous_broker_epoch(), epoch));
+  }
+}
+
 void BrokerCheck::OnRegister(const v1::RegisterBrokerRequest& request) {
+  if (incarnation_.empty()) {
+    CheckFirstRegistration(request);
+  }
   if (request.incarnation_id() == incarnation_) {
     card_.Meet(Point::kSameIncarnation);
   } else if (may_register_) {
@@ -85,8 +129,29 @@ void BrokerCheck::OnRegistrationRefused(v1::ErrorReason reason, const std::strin
   }
 }
 
+void BrokerCheck::OnApplied(int64_t offset) {
+  if (known_end_.has_value() && offset > *known_end_) {
+    card_.Fail(Point::kUnknownRecord,
+               fmt::format("reported {} as applied, beyond a record of an unknown type", offset));
+  }
+  stream_.OnApplied(offset);
+}
+
+void BrokerCheck::CheckLogEnds(const v1::HeartbeatRequest& request) {
+  has_told_log_end_ |= std::ranges::any_of(
+      request.log_ends(), [](const v1::PartitionLogEnd& end) { return end.log_end_offset() > 0; });
+  if (request.log_ends_are_told() && has_told_log_end_) {
+    card_.Meet(Point::kLogEnds);
+  } else if (request.log_ends_are_told()) {
+    card_.Fail(Point::kLogEnds, "reported only empty logs, though it had acknowledged writes");
+  }
+}
+
 void BrokerCheck::OnHeartbeat(const v1::HeartbeatRequest& request) {
-  stream_.OnApplied(request.applied_offset());
+  OnApplied(request.applied_offset());
+  if (owes_log_ends()) {
+    CheckLogEnds(request);
+  }
   since_heartbeat_ = Duration::zero();
   if (beating_for_ > card_.patience()) {
     beating_for_ = Duration::zero();
@@ -98,8 +163,9 @@ void BrokerCheck::OnHeartbeat(const v1::HeartbeatRequest& request) {
   }
   if (request.want_shutdown()) {
     ++goodbye_count_;
+    card_.Meet(Point::kUnknownRecord);
     card_.Close();
-    OnStopping();
+    calm_left_ = card_.patience();
   }
 }
 
@@ -113,6 +179,9 @@ void BrokerCheck::OnHeartbeatAnswered(const v1::HeartbeatResponse& response) {
   }
   if (leader_epoch >= awaited_leader_epoch_) {
     card_.Excuse(Point::kFindsLeader);
+  }
+  if (rejection_epoch_.has_value() && leader_epoch > *rejection_epoch_) {
+    card_.Await(Point::kRepeatsRejection, "did not send `rejected` to the new leader");
   }
   leader_epoch_ = leader_epoch;
   has_heartbeat_ = true;
@@ -128,17 +197,27 @@ void BrokerCheck::OnHeartbeatAnswered(const v1::HeartbeatResponse& response) {
     goodbye_count_ = 1;
   }
   if (response.should_shutdown() && !std::exchange(has_ended_, true)) {
+    may_exit_ = true;
     card_.Pass(Point::kLeaves);
   }
 }
 
 void BrokerCheck::OnAcknowledge(const v1::AcknowledgeMetadataRequest& request) {
-  stream_.OnApplied(request.applied_offset());
+  OnApplied(request.applied_offset());
   if (request.has_rejected()) {
     card_.Fail(Point::kAcknowledges,
                fmt::format("rejected the record at {}: {:.1024}", request.rejected().offset(),
                            request.rejected().message()));
   }
+}
+
+void BrokerCheck::OnRejectionAnswered(int32_t leader_epoch) {
+  card_.Meet(Point::kUnknownRecord);
+  if (rejection_epoch_.has_value() && leader_epoch > *rejection_epoch_) {
+    card_.Excuse(Point::kRepeatsRejection);
+    card_.Pass(Point::kRepeatsRejection);
+  }
+  rejection_epoch_ = leader_epoch;
 }
 
 void BrokerCheck::OnHold(bool has_deadline) {
@@ -192,10 +271,23 @@ void BrokerCheck::OnReconnected() {
   }
 }
 
+void BrokerCheck::SendUnknownRecords() {
+  if (is_running() && !known_end_.has_value()) {
+    known_end_ = stream_.delivered();
+    card_.LimitTo({Point::kUnknownRecord, Point::kRepeatsRejection});
+    card_.Await(Point::kUnknownRecord, "did not reject a record of an unknown type");
+  }
+}
+
+void BrokerCheck::AskForLogEnds() {
+  card_.Await(Point::kLogEnds, "did not set log_ends_are_told after wants_log_ends");
+}
+
 void BrokerCheck::OnProcessEnded(const std::string& how) {
   if (std::exchange(has_ended_, true)) {
     return;
   }
+  card_.Meet(Point::kUnknownRecord);
   // Two cases get no verdict: an unregistered broker has nothing to hand over, and a broker that
   // asked repeatedly may have reached its timeout.
   if (card_.awaits(Point::kRegisters)) {
@@ -212,6 +304,7 @@ void BrokerCheck::OnProcessEnded(const std::string& how) {
 
 void BrokerCheck::Advance(Duration elapsed, bool is_hindered) {
   calm_left_ -= std::min(calm_left_, elapsed);
+  hold_left_ -= std::min(hold_left_, elapsed);
   if (epoch_.has_value()) {
     since_heartbeat_ += elapsed;
     beating_for_ += elapsed;
@@ -252,6 +345,7 @@ dev::v1::CheckBrokerResponse BrokerCheck::Report(const std::set<Kind>& kinds) co
     response.set_round_count(
         std::min_element(step_counts_.begin(), step_counts_.end(), by_count)->second);
   }
+  response.set_has_blocked_isr_change(isr_.has_blocked_change());
   response.set_has_ended(has_ended_);
   response.set_is_calm(!card_.awaits_reaction());
   return response;

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "kvorum/v1/broker.pb.h"
+#include "server/faults/isr_check.h"
 #include "server/faults/scorecard.h"
 #include "server/faults/stream_check.h"
 
@@ -23,6 +24,9 @@ class BrokerCheck {
   BrokerCheck(const BrokerCheck&) = delete;
   BrokerCheck& operator=(const BrokerCheck&) = delete;
 
+  // Takes over the results of the previous process, whose data this one starts with.
+  void Succeed(const BrokerCheck& previous);
+
   // Returns true if a registration on `connection` comes from the next process with this id.
   bool IsOfSuccessor(const v1::RegisterBrokerRequest& request, const std::string& connection) const;
   // Returns true if `epoch` belongs to the current registration. Other calls are not checked.
@@ -36,9 +40,10 @@ class BrokerCheck {
   void OnHeartbeat(const v1::HeartbeatRequest& request);
   void OnHeartbeatAnswered(const v1::HeartbeatResponse& response);
   void OnAcknowledge(const v1::AcknowledgeMetadataRequest& request);
+  void OnRejectionAnswered(int32_t leader_epoch);
   void OnHold(bool has_deadline);
   void OnHoldEnded();
-  void OnIsrChanged() { card_.Pass(Point::kIsr); }
+  IsrCheck& isr() { return isr_; }
   StreamCheck& stream() { return stream_; }
 
   // --- Events that affect the broker. ---
@@ -51,9 +56,13 @@ class BrokerCheck {
   void PermitRegistration() { may_register_ = is_unregistered_ = true; }
   void OnRegistrationGone(int64_t epoch);
   void OnReconnected();
-  // `problem` names a partition whose ISR the broker has left incomplete.
-  void OnIsrNeglected(const std::string& problem) { card_.Fail(Point::kIsr, problem); }
-  void OnStopping() { calm_left_ = card_.patience(); }
+  // Delays the next step by a session timeout.
+  void HoldSteps() { hold_left_ = card_.patience(); }
+  void ReleaseSteps() { hold_left_ = Duration::zero(); }
+  // From this call on, the stream carries unknown records, and only the reaction to them is
+  // checked.
+  void SendUnknownRecords();
+  void AskForLogEnds();
   void OnProcessEnded(const std::string& how);
   // Advances the time. If `is_hindered`, a fault is blocking calls, so the time does not count
   // against the broker.
@@ -64,6 +73,9 @@ class BrokerCheck {
   bool is_running() const { return epoch_.has_value() && !card_.is_closed(); }
   bool has_ended() const { return has_ended_; }
   bool was_asked_to_stay() const { return was_asked_to_stay_; }
+  bool holds_steps() const { return hold_left_ > Duration::zero(); }
+  bool gets_unknown_records() const { return known_end_.has_value(); }
+  bool owes_log_ends() const { return card_.awaits(Point::kLogEnds); }
   // Returns true if the next step must wait for this broker.
   bool needs_calm() const;
 
@@ -71,11 +83,22 @@ class BrokerCheck {
   dev::v1::CheckBrokerResponse Report(const std::set<Kind>& kinds) const;
 
  private:
+  // How the previous process ended.
+  struct Predecessor {
+    int64_t epoch;
+    bool was_killed;  // otherwise, the controller allowed it to exit
+  };
+
+  void CheckFirstRegistration(const v1::RegisterBrokerRequest& request);
+  void CheckLogEnds(const v1::HeartbeatRequest& request);
+  void OnApplied(int64_t offset);
   void FailOverdue();
 
   const bool is_announced_;
   Scorecard card_;
   StreamCheck stream_{card_};
+  IsrCheck isr_{card_};
+  std::optional<Predecessor> predecessor_;
   std::deque<std::string> connections_;  // used by its most recent calls
   std::string incarnation_;
   std::optional<int64_t> epoch_;
@@ -86,13 +109,18 @@ class BrokerCheck {
   bool has_heartbeat_ = false;           // of this registration, answered
   int32_t awaited_leader_epoch_ = 0;
   int open_hold_count_ = 0;
+  bool has_told_log_end_ = false;           // of a log that is not empty
+  std::optional<int64_t> known_end_;        // the commits beyond it have unknown records
+  std::optional<int32_t> rejection_epoch_;  // of the last leader that received a rejection
 
   Duration since_call_{};
   Duration since_heartbeat_{};
   Duration beating_for_{};  // since kHeartbeats passed
   Duration calm_left_{};
+  Duration hold_left_{};
   int goodbye_count_ = 0;  // want_shutdown heartbeats; restarts when asked to stay
   bool was_asked_to_stay_ = false;
+  bool may_exit_ = false;  // it has received should_shutdown
   bool has_ended_ = false;
 
   std::optional<Kind> step_;  // in progress, and begun while the broker was running

@@ -103,7 +103,9 @@ class EpochTap : public AnswerTap {
       check->OnCall(call_.connection);
       if (check->IsCurrent(request_.broker_epoch())) {
         check_ = std::move(check);
-        OnAsked();
+        if (!OnAsked(bytes)) {
+          return Reply{.end = BrokenConnection()};
+        }
       }
     }
     return state_.IsUnderWay(Kind::kCutOff) ? std::optional(Reply{.end = BrokenConnection()})
@@ -123,8 +125,9 @@ class EpochTap : public AnswerTap {
   }
 
  protected:
-  // Both are called with FaultState::mutex held and `check_` set.
-  virtual void OnAsked() = 0;
+  // Both are called with FaultState::mutex held and `check_` set. OnAsked may change the request's
+  // bytes, and returns false to fail the call.
+  virtual bool OnAsked(std::string& bytes) = 0;
   virtual void OnOver() {}
 
   const CallFacts call_;
@@ -135,7 +138,16 @@ class EpochTap : public AnswerTap {
 class HeartbeatTap final : public EpochTap<v1::HeartbeatRequest> {
   using EpochTap::EpochTap;
 
-  void OnAsked() override { check_->OnHeartbeat(request_); }
+  bool OnAsked(std::string& bytes) override {
+    const bool owed_log_ends = check_->owes_log_ends();
+    check_->OnHeartbeat(request_);
+    if (owed_log_ends) {  // the controller has not asked for them
+      request_.clear_log_ends();
+      request_.clear_log_ends_are_told();
+      bytes = request_.SerializeAsString();
+    }
+    return true;
+  }
 
   void OnAnswer(std::string& bytes, bool& is_lost) override {
     v1::HeartbeatResponse response;
@@ -151,6 +163,11 @@ class HeartbeatTap final : public EpochTap<v1::HeartbeatRequest> {
       response.set_in_controlled_shutdown(true);
       bytes = response.SerializeAsString();
     }
+    if (check_->owes_log_ends()) {
+      response.set_is_fenced(true);
+      response.set_wants_log_ends(true);
+      bytes = response.SerializeAsString();
+    }
     check_->OnHeartbeatAnswered(response);
   }
 };
@@ -158,20 +175,30 @@ class HeartbeatTap final : public EpochTap<v1::HeartbeatRequest> {
 class AcknowledgeTap final : public EpochTap<v1::AcknowledgeMetadataRequest> {
   using EpochTap::EpochTap;
 
-  void OnAsked() override { check_->OnAcknowledge(request_); }
+  bool OnAsked(std::string& /*bytes*/) override {
+    check_->OnAcknowledge(request_);
+    return true;
+  }
+
+  void OnAnswer(std::string& bytes, bool& /*is_lost*/) override {
+    v1::AcknowledgeMetadataResponse response;
+    if (check_ != nullptr && request_.has_rejected() && response.ParseFromString(bytes)) {
+      check_->OnRejectionAnswered(response.header().leader_epoch());
+    }
+  }
 };
 
 class AlterPartitionTap final : public EpochTap<v1::AlterPartitionRequest> {
   using EpochTap::EpochTap;
 
-  void OnAsked() override {}
+  bool OnAsked(std::string& /*bytes*/) override { return check_->isr().OnProposed(request_); }
 
   void OnAnswer(std::string& bytes, bool& /*is_lost*/) override {
     v1::AlterPartitionResponse response;
     if (check_ != nullptr && response.ParseFromString(bytes) &&
         std::ranges::any_of(response.results(),
                             [](const auto& result) { return result.status().code() == 0; })) {
-      check_->OnIsrChanged();
+      check_->isr().OnChanged();
     }
   }
 };
@@ -179,7 +206,10 @@ class AlterPartitionTap final : public EpochTap<v1::AlterPartitionRequest> {
 class HoldTap final : public EpochTap<v1::HoldSessionRequest> {
   using EpochTap::EpochTap;
 
-  void OnAsked() override { check_->OnHold(call_.has_deadline); }
+  bool OnAsked(std::string& /*bytes*/) override {
+    check_->OnHold(call_.has_deadline);
+    return true;
+  }
   void OnOver() override { check_->OnHoldEnded(); }
 };
 
@@ -199,6 +229,25 @@ class CheckTap final : public Interceptor {
  private:
   using Request = dev::v1::CheckBrokerRequest;
 
+  static void Notify(BrokerCheck& check, Request::Notice notice) {
+    switch (notice) {
+      case Request::NOTICE_STOPPING:
+        return check.HoldSteps();
+      case Request::NOTICE_ENDED:
+        check.ReleaseSteps();
+        return check.OnProcessEnded("ended");
+      case Request::NOTICE_UNKNOWN_RECORD:
+        return check.SendUnknownRecords();
+      case Request::NOTICE_ASK_LOG_ENDS:
+        return check.AskForLogEnds();
+      case Request::NOTICE_BLOCK_ISR_CHANGES:
+      case Request::NOTICE_ALLOW_ISR_CHANGES:
+        return check.isr().BlockChanges(notice == Request::NOTICE_BLOCK_ISR_CHANGES);
+      default:
+        return;
+    }
+  }
+
   absl::StatusOr<dev::v1::CheckBrokerResponse> Answer(const std::string& bytes) {
     Request request;
     if (!request.ParseFromString(bytes) || request.broker_id() < 0 ||
@@ -209,6 +258,9 @@ class CheckTap final : public Interceptor {
     MutexLock lock(state_.mutex);
     if (request.notice() == Request::NOTICE_STARTING) {
       state_.WatchAnew(id, /*is_announced=*/true);
+    } else if (request.notice() == Request::NOTICE_RESTARTING && state_.brokers.contains(id)) {
+      const std::shared_ptr<BrokerCheck> previous = state_.brokers.at(id);
+      state_.WatchAnew(id, /*is_announced=*/true)->Succeed(*previous);
     }
     if (!state_.brokers.contains(id)) {
       return state_.brokers.size() < FaultState::kMaxBrokers
@@ -219,11 +271,7 @@ class CheckTap final : public Interceptor {
                                          FaultState::kMaxBrokers));
     }
     BrokerCheck& check = *state_.brokers.at(id);
-    if (request.notice() == Request::NOTICE_STOPPING) {
-      check.OnStopping();
-    } else if (request.notice() == Request::NOTICE_ENDED) {
-      check.OnProcessEnded("ended");
-    }
+    Notify(check, request.notice());
     dev::v1::CheckBrokerResponse response = check.Report(state_.settings.kinds);
     response.set_broker_id(id);
     response.set_seed(state_.settings.seed);

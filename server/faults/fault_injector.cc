@@ -119,9 +119,11 @@ bool FaultInjector::BeginStep(const Step& step) {
   CheckIsrs();
   MutexLock lock(state_.mutex);
   const auto needs_calm = [](const auto& broker) { return broker.second->needs_calm(); };
+  const auto holds_steps = [](const auto& broker) { return broker.second->holds_steps(); };
   for (Duration left = state_.settings.session_timeout * kMaxCalmSessions;
-       left > Duration::zero() && !is_interrupted() &&
-       std::any_of(state_.brokers.begin(), state_.brokers.end(), needs_calm);
+       !is_interrupted() &&
+       (std::ranges::any_of(state_.brokers, holds_steps) ||
+        (left > Duration::zero() && std::ranges::any_of(state_.brokers, needs_calm)));
        left -= kTick) {
     Tick();
   }
@@ -234,7 +236,7 @@ void FaultInjector::CheckIsrs() {
   MutexLock lock(state_.mutex);
   for (const auto& [leader, problem] : problems) {
     if (state_.brokers.contains(leader) && !is_interrupted()) {
-      state_.brokers.at(leader)->OnIsrNeglected(problem);
+      state_.brokers.at(leader)->isr().OnNeglected(problem);
     }
   }
 }

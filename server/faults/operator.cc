@@ -11,6 +11,8 @@ namespace kvorum::faults {
 namespace {
 
 constexpr char kEntryNamespace[] = "kvorum-trouble";
+// The topics of `broker check --write`, whose follower never catches up.
+constexpr char kWriteCheckPrefix[] = "kvorum-check-";
 constexpr char kLargePrefix[] = "large/";
 // Together the entries exceed the 128 KiB limit of a stream message.
 constexpr int kLargeEntryCount = 3;
@@ -66,6 +68,9 @@ std::map<int32_t, std::string> Operator::FindIncompleteIsrs() {
     return problems;
   }
   for (const v1::PartitionDescription& described : found->partitions()) {
+    if (described.topic_name().starts_with(kWriteCheckPrefix)) {
+      continue;
+    }
     const v1::PartitionInfo& partition = described.partition();
     for (const v1::BrokerInfo& broker : brokers->brokers()) {
       const int32_t id = broker.broker_id();

@@ -16,12 +16,14 @@ struct PointRow {
   bool is_optional = false;
 };
 
-std::array<PointRow, kPointCount> PointRows() {
+// The points of a restart are optional until the launcher has restarted the broker.
+std::array<PointRow, kPointCount> PointRows(bool was_restarted) {
   const std::vector<Kind> failovers = {Kind::kLeaderMoves, Kind::kLeaderDown};
   const std::vector<Kind> cuts = {Kind::kCutCommit, Kind::kCutSnapshot, Kind::kReset,
                                   Kind::kNewGeneration};
   return {{
       {"registers", "gets a broker epoch"},
+      {"features", "declares the levels of metadata.version that it can read"},
       {"same-incarnation", "repeats a registration whose answer was lost", {Kind::kLostAnswers}},
       {"registers-once", "keeps its registration when the leader changes", failovers},
       {"registers-again", "registers again when it was unregistered", {Kind::kUnregister}},
@@ -42,6 +44,12 @@ std::array<PointRow, kPointCount> PointRows() {
       {"copy", "has the right number of entries (entries=N in subscriber_id)", {}, true},
       {"returns", "is unfenced again after it was cut off", {Kind::kCutOff}},
       {"isr", "returns active replicas to the ISR of the partitions that it leads", {}, true},
+      {"member-epochs", "adds a replica to the ISR with its broker epoch", {}, true},
+      {"log-ends", "reports the ends of its logs when it is asked to", {}, true},
+      {"clean-restart", "sends previous_broker_epoch after a graceful stop", {}, !was_restarted},
+      {"crash-restart", "does not send the epoch of a killed process", {}, !was_restarted},
+      {"unknown-record", "rejects a record of an unknown type, or exits", {}, !was_restarted},
+      {"repeats-rejection", "sends its rejection to a new leader", {}, true},
       {"leaves", "sends want_shutdown until it hears should_shutdown"},
   }};
 }
@@ -52,25 +60,25 @@ std::string SecondsText(Duration duration) {
   return fmt::format("{:.1f} s", std::chrono::duration<double>(duration).count());
 }
 
-bool Scorecard::RequiresAuthorization(Point point) {
-  return of(point).failure.empty() && (!is_closed_ || point == Point::kLeaves);
+bool Scorecard::IsOpen(Point point) {
+  return of(point).failure.empty() && (!limit_.has_value() || limit_->contains(point));
 }
 
 void Scorecard::Pass(Point point) {
-  if (RequiresAuthorization(point)) {
+  if (IsOpen(point)) {
     ++of(point).pass_count;
   }
 }
 
 void Scorecard::Fail(Point point, const std::string& what) {
-  if (RequiresAuthorization(point)) {
+  if (IsOpen(point)) {
     of(point).failure = step_ == 0 ? what : fmt::format("step {}: {}", step_, what);
     Excuse(point);
   }
 }
 
 void Scorecard::Await(Point point, std::string lack, Duration extra) {
-  if (RequiresAuthorization(point) && !awaits(point)) {
+  if (IsOpen(point) && !awaits(point)) {
     of(point).awaited = Awaited{std::move(lack), patience_ + extra};
   }
 }
@@ -116,15 +124,28 @@ void Scorecard::FailOverdue() {
 
 void Scorecard::Close() {
   is_closed_ = true;
+  LimitTo(IsOpen(Point::kLeaves) ? std::set{Point::kLeaves} : std::set<Point>());
+}
+
+void Scorecard::LimitTo(std::set<Point> points) {
+  limit_ = std::move(points);
   for (Score& score : scores_) {
     score.awaited.reset();
   }
 }
 
+void Scorecard::Reopen() {
+  Close();
+  limit_.reset();
+  is_closed_ = false;
+  was_reopened_ = true;
+  step_ = 0;
+}
+
 void Scorecard::Report(const std::set<Kind>& kinds, dev::v1::CheckBrokerResponse& response) const {
   using Checked = dev::v1::CheckedPoint;
   auto score = scores_.begin();
-  for (const PointRow& row : PointRows()) {
+  for (const PointRow& row : PointRows(was_reopened_)) {
     const bool has_occasion =
         row.occasions.empty() || std::any_of(row.occasions.begin(), row.occasions.end(),
                                              [&kinds](Kind kind) { return kinds.contains(kind); });

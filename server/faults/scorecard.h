@@ -15,6 +15,7 @@ namespace kvorum::faults {
 // The checks of a broker, in the order of the table in scorecard.cc.
 enum class Point {
   kRegisters,
+  kFeatures,
   kSameIncarnation,
   kRegistersOnce,
   kRegistersAgain,
@@ -35,6 +36,12 @@ enum class Point {
   kCopy,
   kReturns,
   kIsr,
+  kMemberEpochs,
+  kLogEnds,
+  kCleanRestart,
+  kCrashRestart,
+  kUnknownRecord,
+  kRepeatsRejection,
   kLeaves,
 };
 inline constexpr size_t kPointCount = static_cast<size_t>(Point::kLeaves) + 1;
@@ -66,6 +73,10 @@ class Scorecard {
   void FailOverdue();
   // Limits further checks to kLeaves, because the broker is shutting down.
   void Close();
+  // Limits further checks to `points`, and stops awaiting all others.
+  void LimitTo(std::set<Point> points);
+  // Resumes all checks for the broker's next process.
+  void Reopen();
 
   bool is_closed() const { return is_closed_; }
   Duration patience() const { return patience_; }
@@ -87,12 +98,15 @@ class Scorecard {
   };
 
   Score& of(Point point) { return scores_[static_cast<size_t>(point)]; }
-  bool RequiresAuthorization(Point point);
+  // Returns true if the point can still get a verdict.
+  bool IsOpen(Point point);
 
-  const Duration patience_;
+  Duration patience_;
   std::array<Score, kPointCount> scores_;
   int64_t step_ = 0;
   bool is_closed_ = false;
+  bool was_reopened_ = false;
+  std::optional<std::set<Point>> limit_;  // absent: all points are checked
 };
 
 // Formats a duration, such as "9.0 s".

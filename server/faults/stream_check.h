@@ -37,6 +37,7 @@ class StreamCheck {
   void OnApplied(int64_t offset);
 
   int64_t latest_stream() const { return stream_count_; }
+  int64_t delivered() const { return delivered_; }
   bool is_open() const { return is_open_; }
   bool awaits_end_of_silence() const { return card_.awaits(Point::kSilence); }
 

@@ -1,6 +1,7 @@
 #include "server/faults/stream_interceptor.h"
 
 #include <fmt/format.h>
+#include <google/protobuf/unknown_field_set.h>
 
 #include <algorithm>
 #include <utility>
@@ -18,6 +19,23 @@ constexpr std::chrono::milliseconds kLinger{300};
 // A fault that lasts until the subscriber reacts ends after this many reaction timeouts, so that a
 // subscriber that never reacts can continue.
 constexpr int kPatiences = 2;
+
+// Makes the last record of a commit or snapshot chunk one of a type that no schema has.
+void PlantUnknownRecord(v1::MetadataUpdate& update, bool is_filtered) {
+  constexpr int kUnknownField = 9'999;
+  if (!update.has_commit() && !update.has_snapshot_chunk()) {
+    return;
+  }
+  auto& records = update.has_commit() ? *update.mutable_commit()->mutable_records()
+                                      : *update.mutable_snapshot_chunk()->mutable_records();
+  if (!records.empty()) {
+    records.RemoveLast();
+  } else if (update.has_commit() && is_filtered) {
+    update.mutable_commit()->add_offsets(update.commit().to().offset() - 1);
+  }
+  v1::MetadataRecord* record = records.Add();
+  record->GetReflection()->MutableUnknownFields(record)->AddLengthDelimited(kUnknownField, "");
+}
 
 }  // namespace
 
@@ -158,10 +176,13 @@ Interceptor::Reply StreamInterceptor::GoAway() {
   return reply;
 }
 
-Interceptor::Reply StreamInterceptor::Deliver(const v1::SubscribeResponse& response) {
-  if (check() != nullptr) {
-    for (const v1::MetadataUpdate& update : response.updates()) {
+Interceptor::Reply StreamInterceptor::Deliver(v1::SubscribeResponse& response) {
+  for (v1::MetadataUpdate& update : *response.mutable_updates()) {
+    if (broker_ != nullptr && broker_->gets_unknown_records()) {
+      PlantUnknownRecord(update, hello_.filter_id() != 0);
+    } else if (check() != nullptr) {
       check()->OnDelivered(update);
+      broker_->isr().OnDelivered(update);
     }
   }
   return {.delay = state_.DelayAt(node_), .message = response.SerializeAsString()};

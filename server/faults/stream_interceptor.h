@@ -34,7 +34,7 @@ class StreamInterceptor final : public Interceptor {
   bool BreaksAfter(v1::MetadataUpdate& update) REQUIRES_LOCK(state_.mutex);
   Reply KeepSilent() REQUIRES_LOCK(state_.mutex);
   Reply GoAway() REQUIRES_LOCK(state_.mutex);
-  Reply Deliver(const v1::SubscribeResponse& response) REQUIRES_LOCK(state_.mutex);
+  Reply Deliver(v1::SubscribeResponse& response) REQUIRES_LOCK(state_.mutex);
 
   FaultState& state_;
   const int32_t node_;

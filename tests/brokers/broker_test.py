@@ -10,7 +10,7 @@ import sys
 import unittest
 from pathlib import Path
 
-from harness import Quorum, wait_for
+from harness import FREE_PORTS, Quorum, Sandbox, try_run, wait_for
 
 BIN, COMMAND = Path(sys.argv[1]), sys.argv[2:]
 REGISTERED = r"^registered broker 1 with epoch (\d+)$"
@@ -107,6 +107,16 @@ class BrokerTest(unittest.TestCase):
         wait_for(lambda: self.quorum.ctl("topic", "get", "orders")["partitions"][0]["isr"] == [1], follower)
         self.quorum.spawn(*command)
         wait_for(lambda: self.quorum.ctl("topic", "get", "orders")["partitions"][0]["isr"] == [1, 2], self.broker)
+
+    def test_passes_the_check_through_restarts_and_an_unknown_record(self):
+        box = self.enterContext(Sandbox())
+        cluster = box.spawn(BIN / "kvorumd", "dev", *FREE_PORTS, "--controllers=3", "--trouble=1",
+                            "--trouble-without=leader-down,slow-node,node-behind,lost-answers,cut-commit,cut-snapshot,"
+                            "reset,new-generation,go-away,silence,unregister,cut-off")
+        endpoints = cluster.expect(r"^kvorumd ready.*clients=(\S+)")
+        done = try_run(BIN / "kvorumctl", "--endpoints", endpoints, "broker", "check", "--id=1", "--", *COMMAND,
+                       "--id", "1", "--endpoints", endpoints, "--epoch-file", box.folder / "epoch")
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def test_ends_when_its_registration_is_refused_for_good(self):
         self.start_quorum(size=1)

@@ -1,16 +1,16 @@
 // `kvorumctl broker check` reports how a broker behaved under `kvorumd dev --trouble`. See
 // docs/development/fault-injection.md.
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <csignal>
 #include <functional>
 #include <optional>
+#include <string_view>
 
+#include "client/cli/broker_write_check.h"
 #include "client/cli/caught_signals.h"
 #include "client/cli/cli.h"
 #include "client/cli/supervised_process.h"
@@ -27,6 +27,7 @@ using dev::v1::CheckedPoint;
 struct BrokerCheckArgs {
   int32_t id = 0;
   std::string limit;  // --for
+  std::string write_command;
   std::vector<std::string> command;
 };
 
@@ -46,8 +47,18 @@ std::vector<std::string> OpenPoints(const CheckBrokerResponse& report) {
   return names;
 }
 
+bool HasFailed(const CheckBrokerResponse& report) {
+  return CountVerdicts(report, CheckedPoint::VERDICT_FAILED) > 0;
+}
+
+bool HasPassed(const CheckBrokerResponse& report, std::string_view name) {
+  return std::ranges::any_of(report.points(), [name](const CheckedPoint& point) {
+    return point.name() == name && point.verdict() == CheckedPoint::VERDICT_PASSED;
+  });
+}
+
 bool IsDecided(const CheckBrokerResponse& report) {
-  return report.has_ended() || CountVerdicts(report, CheckedPoint::VERDICT_FAILED) > 0;
+  return report.has_ended() || HasFailed(report);
 }
 
 bool HasOnlyToLeave(const CheckBrokerResponse& report) {
@@ -112,15 +123,48 @@ class BrokerCheckRun {
                     });
   }
 
-  // Starts the broker, runs it through fault injection, and stops it while no fault is active.
+  // Runs three processes of the broker, and ends at the first failure. The first process stops
+  // gracefully, the second is killed, and the third gets the writes and an unknown record.
   Report Conduct() {
-    if (Report report = Ask(CheckBrokerRequest::NOTICE_STARTING); !report.ok()) {
+    Report report = RunThroughFaults();
+    if (!MayContinue(report) || !OpenPoints(*report).empty()) {
       return report;
     }
-    if (const std::error_code error = StartBroker()) {
-      Ask(CheckBrokerRequest::NOTICE_ENDED);
-      return LocalError(grpc::StatusCode::INVALID_ARGUMENT,
-                        Format("cannot run {}: {}", args_.command.front(), error.message()));
+    context_.err << "restarting the broker after a graceful stop\n";
+    report = Restart();
+    if (MayContinue(report) && !HasExited()) {
+      context_.err << "restarting the broker after SIGKILL\n";
+      broker_.reset();
+      report = Restart();
+    }
+    if (MayContinue(report) && !HasExited() && !args_.write_command.empty()) {
+      context_.err << "writing to the broker while its follower does not replicate\n";
+      report = writes_.Run();
+    }
+    if (MayContinue(report) && !HasExited()) {
+      context_.err << "sending the broker a record of an unknown type, at which it may exit\n";
+      report = SendUnknownRecord();
+    }
+    return Finish(report);
+  }
+
+  const BrokerWriteCheck& writes() const { return writes_; }
+
+ private:
+  using Steady = std::chrono::steady_clock;
+
+  static constexpr std::chrono::milliseconds kBetweenQuestions{250};
+  static constexpr std::chrono::minutes kDefaultLimit{3};
+  static constexpr std::chrono::seconds kStopLimit{30};
+
+  bool MayContinue(const Report& report) const {
+    return report.ok() && !HasFailed(*report) && !writes_.has_failed() && !is_interrupted_;
+  }
+
+  // Starts the broker, runs it through fault injection, and stops it while no fault is active.
+  Report RunThroughFaults() {
+    if (Report report = Launch(CheckBrokerRequest::NOTICE_STARTING); !report.ok()) {
+      return report;
     }
     context_.err << Format(
         "broker {} is started; a round of fault injection takes about half a minute\n", args_.id);
@@ -133,16 +177,78 @@ class BrokerCheckRun {
       report = AskUntil(CheckBrokerRequest::NOTICE_STOPPING, kStopLimit,
                         [this](const auto& seen) { return HasExited() || seen.is_calm(); });
     }
-    StopBroker();
-    return report.ok() ? Ask(CheckBrokerRequest::NOTICE_ENDED) : report;
+    return Finish(report);
   }
 
- private:
-  using Steady = std::chrono::steady_clock;
+  // Starts the next process, and waits until it is active.
+  Report Restart() {
+    const Report report = Launch(CheckBrokerRequest::NOTICE_RESTARTING);
+    return report.ok() ? AwaitWithoutFaults(&CheckBrokerResponse::is_calm) : report;
+  }
 
-  static constexpr std::chrono::milliseconds kBetweenQuestions{250};
-  static constexpr std::chrono::minutes kDefaultLimit{3};
-  static constexpr std::chrono::seconds kStopLimit{30};
+  // Checks that the broker rejects an unknown record, and repeats that to a new leader.
+  Report SendUnknownRecord() {
+    if (Report report = Ask(CheckBrokerRequest::NOTICE_UNKNOWN_RECORD); !report.ok()) {
+      return report;
+    }
+    may_exit_ = true;
+    v1::PutEntryRequest put;
+    put.set_namespace_("kvorum-trouble");
+    put.set_key("small");
+    const auto written = context_.client->PutEntry(put);
+    if (!written.ok()) {
+      return written.error();
+    }
+    Report report =
+        AwaitWithoutFaults([](const auto& seen) { return HasPassed(seen, "unknown-record"); });
+    if (!report.ok() || IsDecided(*report) || HasExited()) {
+      return report;
+    }
+    v1::TransferLeadershipRequest transfer;
+    transfer.set_node_id(written->header().leader_id() == 1 ? 2 : 1);
+    context_.client->TransferLeadership(transfer);  // if it fails, the point is not exercised
+    return AskUntil(CheckBrokerRequest::NOTICE_STOPPING, kStopLimit, [this](const auto& seen) {
+      return HasExited() || IsDecided(seen) || HasPassed(seen, "repeats-rejection");
+    });
+  }
+
+  Report AwaitWithoutFaults(const std::function<bool(const CheckBrokerResponse&)>& is_enough) {
+    return AskUntil(CheckBrokerRequest::NOTICE_STOPPING, kDefaultLimit, [&](const auto& seen) {
+      return HasExited() || IsDecided(seen) || is_enough(seen);
+    });
+  }
+
+  Report Launch(CheckBrokerRequest::Notice notice) {
+    Report report = Ask(notice);
+    if (const std::error_code error = report.ok() ? StartBroker() : std::error_code()) {
+      broker_.reset();
+      Ask(CheckBrokerRequest::NOTICE_ENDED);
+      return LocalError(grpc::StatusCode::INVALID_ARGUMENT,
+                        Format("cannot run {}: {}", args_.command.front(), error.message()));
+    }
+    return report;
+  }
+
+  // Stops the broker, and returns the final report unless `last` is an error.
+  Report Finish(const Report& last) {
+    if (broker_.has_value()) {
+      StopBroker();
+      broker_.reset();
+    }
+    return last.ok() ? Ask(CheckBrokerRequest::NOTICE_ENDED) : last;
+  }
+
+  // Sends a notice for the write check, which runs without faults.
+  Report Notify(CheckBrokerRequest::Notice notice) {
+    if (notice == CheckBrokerRequest::NOTICE_STOPPING) {
+      is_interrupted_ |= signals_.Wait(kBetweenQuestions / 2) != 0;
+    }
+    if (is_interrupted_ || HasExited()) {
+      return LocalError(grpc::StatusCode::ABORTED,
+                        is_interrupted_ ? "interrupted" : "the broker exited during the writes");
+    }
+    return Ask(notice);
+  }
 
   Report Ask(CheckBrokerRequest::Notice notice) const {
     CheckBrokerRequest request;
@@ -181,34 +287,28 @@ class BrokerCheckRun {
     }
   }
 
-  // Starts the broker with its output redirected to stderr, because stdout carries the report.
   std::error_code StartBroker() {
-    const std::string endpoints =
-        fmt::format("{}", fmt::join(context_.endpoints->configured(), ","));
-    const int out = ::fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
-    ::dup2(STDERR_FILENO, STDOUT_FILENO);
-    const std::error_code error = broker_.Start(args_.command, {{"KVORUM_ENDPOINTS", endpoints}},
-                                                std::chrono::nanoseconds::max());
-    ::dup2(out, STDOUT_FILENO);
-    ::close(out);
-    return error;
+    exit_code_.reset();
+    return StartCheckedCommand(context_, broker_.emplace(/*grace=*/std::chrono::seconds(3)),
+                               args_.command, {});
   }
 
   bool HasExited() {
-    exit_code_ = exit_code_.has_value() ? exit_code_ : broker_.Poll();
+    exit_code_ = exit_code_.has_value() ? exit_code_ : broker_->Poll();
     return exit_code_.has_value();
   }
 
   void StopBroker() {
     if (HasExited()) {
-      context_.err << Format("the broker exited unexpectedly with exit code {}\n", *exit_code_);
+      context_.err << Format("the broker exited {}with exit code {}\n",
+                             may_exit_ ? "" : "unexpectedly ", *exit_code_);
       return;
     }
-    broker_.Signal(SIGTERM);
+    broker_->Signal(SIGTERM);
     for (const Steady::time_point end = Steady::now() + kStopLimit; !HasExited();) {
       if (Steady::now() >= end || signals_.Wait(kBetweenQuestions) != 0) {
         context_.err << "the broker did not exit after SIGTERM and is being killed\n";
-        return broker_.Signal(SIGKILL);
+        return broker_->Signal(SIGKILL);
       }
     }
   }
@@ -216,7 +316,10 @@ class BrokerCheckRun {
   const CommandContext& context_;
   const BrokerCheckArgs& args_;
   CaughtSignals signals_;
-  SupervisedProcess broker_{/*grace=*/std::chrono::seconds(3)};
+  std::optional<SupervisedProcess> broker_;  // destroying it sends SIGKILL
+  BrokerWriteCheck writes_{context_, args_.id, args_.write_command,
+                           [this](CheckBrokerRequest::Notice notice) { return Notify(notice); }};
+  bool may_exit_ = false;
   std::optional<int> exit_code_;
   bool is_interrupted_ = false;
 };
@@ -224,7 +327,12 @@ class BrokerCheckRun {
 ExitCode CheckBroker(const CommandContext& context, const BrokerCheckArgs& args) {
   BrokerCheckRun run(context, args);
   const BrokerCheckRun::Report report = args.command.empty() ? run.Observe() : run.Conduct();
-  return report.ok() ? PrintPoints(context, *report) : context.Fail(report.error());
+  if (!report.ok()) {
+    return context.Fail(report.error());
+  }
+  CheckBrokerResponse all = *report;
+  run.writes().AddPoints(all);
+  return PrintPoints(context, all);
 }
 
 }  // namespace
@@ -242,9 +350,15 @@ void AddBrokerCheckCommand(CLI::App& app, CommandContext& context) {
       ->check([](const std::string& text) {
         return ParseDuration(text).count() > 0 ? "" : "use a number with its unit, 1ms to 24h";
       });
-  check->add_option("COMMAND", args->command,
-                    "Run this broker command, given after --, with KVORUM_ENDPOINTS set, and stop "
-                    "it with SIGTERM");
+  CLI::Option* command =
+      check->add_option("COMMAND", args->command,
+                        "Run this broker command, given after --, with KVORUM_ENDPOINTS set, and "
+                        "restart it after SIGTERM and after SIGKILL");
+  check
+      ->add_option("--write", args->write_command,
+                   "Check replication with this shell command, which writes a message to "
+                   "$KVORUM_TOPIC and succeeds if the broker acknowledges it")
+      ->needs(command);
 }
 
 }  // namespace kvorum::client::cli

@@ -22,7 +22,8 @@ class BrokerCheckTest : public ::testing::Test {
  protected:
   BrokerCheckTest() {
     check_.OnCall("first connection");
-    check_.OnRegister(FromText<v1::RegisterBrokerRequest>("incarnation_id: 'a'"));
+    check_.OnRegister(FromText<v1::RegisterBrokerRequest>(
+        "incarnation_id: 'a' features { name: 'metadata.version' max_level: 12 }"));
     check_.OnRegistered(5, /*is_answer_lost=*/false);
     Subscribe("");
     Deliver("hello { snapshot_follows: true start { offset: 10 epoch: 2 } }");
@@ -65,7 +66,7 @@ class BrokerCheckTest : public ::testing::Test {
 };
 
 TEST_F(BrokerCheckTest, PassesOnlyWhatHasHappened) {
-  EXPECT_EQ(Passed(), "registers serves acknowledges true-offsets");
+  EXPECT_EQ(Passed(), "registers features serves acknowledges true-offsets");
 }
 
 TEST_F(BrokerCheckTest, ABrokerMayLackWhatWasDeliveredButNotWhatItReported) {
@@ -144,6 +145,32 @@ TEST_F(BrokerCheckTest, AnUnaskedIncarnationOnANewConnectionIsTheNextProcess) {
   EXPECT_FALSE(check_.IsOfSuccessor(next, "first connection"));
   check_.OnRegistrationGone(5);
   EXPECT_FALSE(check_.IsOfSuccessor(next, "second connection"));
+}
+
+TEST_F(BrokerCheckTest, AStopThatTimedOutIsNeitherCleanNorACrash) {
+  Beat("want_shutdown: true", "in_controlled_shutdown: true");
+  Beat("want_shutdown: true", "in_controlled_shutdown: true");
+  check_.OnProcessEnded("ended");
+  for (const int previous_epoch : {-1, 5}) {
+    BrokerCheck next(std::chrono::seconds(9), /*is_announced=*/true);
+    next.Succeed(check_);
+    v1::RegisterBrokerRequest request;
+    request.set_previous_broker_epoch(previous_epoch);
+    next.OnRegister(request);
+    const dev::v1::CheckBrokerResponse report = next.Report({});
+    for (const dev::v1::CheckedPoint& point : report.points()) {
+      EXPECT_TRUE(!point.name().ends_with("-restart") ||
+                  point.verdict() == dev::v1::CheckedPoint::VERDICT_NOT_EXERCISED);
+    }
+  }
+}
+
+TEST_F(BrokerCheckTest, TheCommitsBeforeAnUnknownRecordMayStillBeReported) {
+  check_.SendUnknownRecords();
+  Beat("applied_offset: 14");
+  EXPECT_EQ(Failed(), "");
+  Beat("applied_offset: 15");
+  EXPECT_EQ(Failed(), "unknown-record");
 }
 
 TEST(TroubleStageTest, BrokersThatHaveEndedMakeRoomForOthers) {
