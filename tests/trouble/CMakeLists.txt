@@ -5,3 +5,6 @@ foreach(test dev_cluster_test broker_check_test)
 endforeach()
 kvorum_long_tests(broker_check_test)
 set_tests_properties(broker_check_test PROPERTIES PROCESSORS 2)  # it runs all its checks at once
+
+add_test(NAME check_broker_rules COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/broker_rules_test.py)
+set_tests_properties(check_broker_rules PROPERTIES LABELS unit)
