@@ -16,7 +16,7 @@ def read(*paths: str) -> str:
 
 def names_under(header: str, page: str) -> list[str]:
     """Returns the names in the first column of the page's tables that begin with `header`."""
-    tables = re.findall(rf"^\| {header} \|.*?\n\n", read(f"docs/development/{page}") + "\n", re.MULTILINE | re.DOTALL)
+    tables = re.findall(rf"^\| {header} \|.*?\n\n", read(page) + "\n", re.MULTILINE | re.DOTALL)
     return [name for table in tables for row in table.splitlines()[2:-1]
             for name in re.findall(r"`([a-z-]+)`", row.split(" | ")[0])]
 
@@ -27,14 +27,14 @@ POINTS = re.findall(r'^ +\{"([a-z-]+)",\s+"', read("server/faults/scorecard.cc",
 
 class BrokerRulesTest(unittest.TestCase):
     def test_each_rule_is_either_checked_or_listed_as_unchecked(self) -> None:
-        self.assertCountEqual(names_under("Rule", "writing-a-broker.md"),
-                              POINTS + names_under("Rules", "writing-a-broker.md"))
+        self.assertCountEqual(names_under("Rule", "docs/development/writing-a-broker.md"),
+                              POINTS + names_under("Rules", "docs/development/writing-a-broker.md"))
 
     def test_each_check_is_the_first_failure_of_a_faulty_broker(self) -> None:
         self.assertCountEqual({points[0] for points in mistakes.ALL.values()}, POINTS)
 
     def test_each_check_is_documented(self) -> None:
-        self.assertCountEqual(names_under("Point", "fault-injection.md"), POINTS)
+        self.assertCountEqual(names_under("Point", "docs/development/fault-injection.md"), POINTS)
 
 
 if __name__ == "__main__":
