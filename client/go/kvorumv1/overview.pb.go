@@ -214,7 +214,7 @@ type GetOverviewResponse struct {
 	EndOffset                     int64                             `protobuf:"varint,7,opt,name=end_offset,json=endOffset,proto3" json:"end_offset,omitempty"` // of the metadata that this view reflects
 	Brokers                       []*GetOverviewResponse_Broker     `protobuf:"bytes,8,rep,name=brokers,proto3" json:"brokers,omitempty"`                       // those that need attention first
 	BrokerCount                   int32                             `protobuf:"varint,9,opt,name=broker_count,json=brokerCount,proto3" json:"broker_count,omitempty"`
-	UnavailableBrokerCount        int32                             `protobuf:"varint,10,opt,name=unavailable_broker_count,json=unavailableBrokerCount,proto3" json:"unavailable_broker_count,omitempty"` // neither active nor drained
+	UnavailableBrokerCount        int32                             `protobuf:"varint,10,opt,name=unavailable_broker_count,json=unavailableBrokerCount,proto3" json:"unavailable_broker_count,omitempty"` // fenced, unless drained and needed by no partition
 	PartitionCount                int64                             `protobuf:"varint,11,opt,name=partition_count,json=partitionCount,proto3" json:"partition_count,omitempty"`
 	LeaderlessPartitionCount      int64                             `protobuf:"varint,12,opt,name=leaderless_partition_count,json=leaderlessPartitionCount,proto3" json:"leaderless_partition_count,omitempty"`
 	UnderReplicatedPartitionCount int64                             `protobuf:"varint,13,opt,name=under_replicated_partition_count,json=underReplicatedPartitionCount,proto3" json:"under_replicated_partition_count,omitempty"`
