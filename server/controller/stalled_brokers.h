@@ -16,7 +16,7 @@ std::vector<v1::MetadataRecord> UpdateStalledBrokers(const MetadataImage& image,
                                                      BrokerId broker);
 
 // Returns true if a gRPC broker has been stalled for a session, and fencing it is likely to help
-// and cannot take a partition offline. EarlyFencing judges Kafka brokers by their fetches instead.
+// and cannot take a partition offline. EarlyFencing checks Kafka brokers by their fetches instead.
 bool ShouldFenceStalled(const MetadataImage& image, const BrokerSessions& sessions,
                         BrokerId broker);
 

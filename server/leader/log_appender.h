@@ -20,7 +20,7 @@ namespace kvorum::controller {
 // The space that the voters have for data, in bytes.
 struct Room {
   int64_t memory_capacity = 0;  // of the voter with the least; 0 if it is unknown
-  // What a majority's disks can take before growth is refused. It is only set while they are low.
+  // The bytes that a majority's disks can take before growth is refused. Set while they are low.
   int64_t spare_disk = std::numeric_limits<int64_t>::max();
   int64_t disk_size = 0;  // of this node
 };
@@ -34,7 +34,7 @@ class LogAppender {
   virtual std::vector<VoterLevels> voter_levels() const { return {}; }
   // Returns a voter or an observer whose data untrusted callers can read, if there is one.
   virtual std::optional<NodeId> FindExposedNode() const { return std::nullopt; }
-  // Calls `visit` for each voter with the end of what it is known to have on disk.
+  // Calls `visit` for each voter with the end offset that it is known to have on disk.
   virtual void VisitSyncedEnds(const std::function<void(NodeId, Offset)>& /*visit*/) const {}
   // Returns the epochs of the retained log. If the result is empty, no ancestry is recorded.
   virtual EpochSpans epoch_spans() const { return {}; }

@@ -149,7 +149,7 @@ class RaftCore {
   // which starts unknown).
   std::optional<Offset> high_watermark() const;
   const VoterSet& voters() const;
-  // Returns the end of what `replica` has on disk, or nullopt unless this node leads and knows it.
+  // Returns the end offset on the disk of `replica`, or nullopt unless this leader knows it.
   std::optional<Offset> synced_end(const ReplicaKey& replica) const;
   // Frozen ones, oldest first; the log starts at the first if it does not start at 0.
   const std::vector<SnapshotManifest>& snapshots() const;

@@ -20,7 +20,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// What a stranger, which is a client without a password and without a certificate, can do in a
+// The access of a stranger, which is a client without a password and without a certificate, to a
 // tenant. A higher value allows more.
 type TenantStrangerAccess int32
 
@@ -1009,7 +1009,7 @@ type ImportTenantRequest struct {
 	// The tenant's record in a backup, in place of `users`. `finish` restores its bindings and roles.
 	// If the tenant does not exist, `begin` creates it with those and with the port and the limits.
 	SavedSettings *TenantRecord `protobuf:"bytes,9,opt,name=saved_settings,json=savedSettings,proto3" json:"saved_settings,omitempty"`
-	// What strangers could do where the file was saved. `begin` and `finish` are refused if they could
+	// Strangers' access where the file was saved. `begin` and `finish` are refused if they could
 	// do more in the tenant, unless `allow_anonymous` is set.
 	FileStrangerAccess TenantStrangerAccess `protobuf:"varint,10,opt,name=file_stranger_access,json=fileStrangerAccess,proto3,enum=kvorum.v1.TenantStrangerAccess" json:"file_stranger_access,omitempty"`
 	AllowAnonymous     bool                 `protobuf:"varint,11,opt,name=allow_anonymous,json=allowAnonymous,proto3" json:"allow_anonymous,omitempty"`
@@ -2078,7 +2078,7 @@ type ImportTenantRequest_Begin struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Revision int64                  `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"` // of the file
 	Replace  bool                   `protobuf:"varint,2,opt,name=replace,proto3" json:"replace,omitempty"`   // without it, a serving tenant must have no key and no lease
-	// Of all content. The leader reserves memory for it, or refuses before it deletes anything.
+	// The size of all content. The leader reserves memory for it, or refuses before any deletion.
 	// Without it, a later step can be refused.
 	Size          *ImportTenantRequest_Size `protobuf:"bytes,10,opt,name=size,proto3" json:"size,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -6,7 +6,7 @@
 
 namespace kvorum::tenants {
 
-// What a request says about anonymous access.
+// The parts of a request that concern anonymous access.
 struct AccessIntent {
   bool allows_anonymous = false;  // the operator has confirmed it
   bool binds_anonymous = false;   // the request names User:ANONYMOUS
@@ -16,7 +16,7 @@ struct AccessIntent {
 
 // Refuses a change that opens a tenant unasked, or that makes an open tenant look protected
 // (metadata rule N11). Every operator's command checks its result with this. `before` is empty for
-// a new tenant. Only the change is judged, so a stored combination keeps working.
+// a new tenant. Only the change is checked, so a stored combination keeps working.
 absl::Status CheckNotOpenedByAccident(const v1::TenantRecord& before, const v1::TenantRecord& after,
                                       const AccessIntent& intent);
 
