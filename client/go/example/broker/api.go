@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"regexp"
+	"slices"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -41,7 +42,25 @@ func (b *broker) routes() http.Handler {
 	mux.Handle("PUT /topics/{topic}/{partition}/groups/{group}", b.handle(b.onLeader(b.putOffset)))
 	mux.Handle("GET /topics/{topic}/{partition}/groups/{group}", b.handle(b.onLeader(b.getOffset)))
 	mux.Handle("POST /topics/{topic}/{partition}/replica", b.handle(b.follow))
+	mux.HandleFunc("GET /readyz", b.getReadiness)
 	return http.MaxBytesHandler(mux, maxBodyBytes)
+}
+
+// getReadiness succeeds if this broker is in the ISR of all its partitions, so that a rollout can stop the next one.
+func (b *broker) getReadiness(w http.ResponseWriter, _ *http.Request) {
+	metadata := b.node.Metadata()
+	if own, exists := metadata.Brokers[b.id]; !exists || own.Epoch != b.node.Epoch() || own.IsFenced {
+		http.Error(w, "the broker is not active", http.StatusServiceUnavailable)
+		return
+	}
+	for name, topic := range metadata.Topics {
+		for index, state := range topic.Partitions {
+			if !topic.IsExclusive && slices.Contains(state.Replicas, b.id) && !slices.Contains(state.ISR, b.id) {
+				http.Error(w, fmt.Sprintf("%s/%d is not in sync", name, index), http.StatusServiceUnavailable)
+				return
+			}
+		}
+	}
 }
 
 func (b *broker) postMessage(l *leader, r *http.Request) (any, error) {

@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json/v2"
 	"errors"
@@ -54,7 +55,8 @@ type remote struct {
 }
 
 func parseRemote(flags *flag.FlagSet, arguments []string) (remote, error) {
-	brokers := flags.String("brokers", "localhost:9001,localhost:9002,localhost:9003", "ask these `addresses` for the leader")
+	usual := cmp.Or(os.Getenv("BROKER_ADDRESSES"), "localhost:9001,localhost:9002,localhost:9003")
+	brokers := flags.String("brokers", usual, "ask these `addresses` for the leader")
 	partition := flags.Int("partition", 0, "use this partition")
 	if flags.Parse(arguments); flags.NArg() != 1 {
 		return remote{}, fmt.Errorf("usage: %s [FLAGS] TOPIC", flags.Name())

@@ -13,6 +13,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -44,7 +45,8 @@ type broker struct {
 func serve(arguments []string) error {
 	flags := flag.NewFlagSet("broker serve", flag.ExitOnError)
 	id := flags.Int("id", -1, "register with this broker id")
-	address := flags.String("address", "", "listen on this `host:port`, which clients and other brokers must reach")
+	address := flags.String("address", "", "register this `host:port`, which clients and other brokers must reach")
+	listen := flags.String("listen", "", "listen on this `host:port` instead of the registered one")
 	dir := flags.String("data", "", "keep the messages in this `directory`")
 	if flags.Parse(arguments); *id < 0 || *id > math.MaxInt32 || *address == "" || *dir == "" || flags.NArg() > 0 {
 		return errors.New("usage: broker serve --id ID --address HOST:PORT --data DIRECTORY")
@@ -66,7 +68,7 @@ func serve(arguments []string) error {
 	if err != nil {
 		return err
 	}
-	listener, err := net.Listen("tcp", *address)
+	listener, err := net.Listen("tcp", cmp.Or(*listen, *address))
 	if err != nil {
 		return err
 	}
@@ -76,9 +78,12 @@ func serve(arguments []string) error {
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	log.Printf("broker %d is listening on %s", b.id, *address)
+	log.Printf("broker %d is listening on %s", b.id, listener.Addr())
 	if err := b.node.Serve(ctx, b.lead); err != nil {
 		return err
+	}
+	if b.node.Epoch() < 0 {
+		return nil // the broker is not registered, so the saved epoch is the best that it has
 	}
 	return os.WriteFile(filepath.Join(*dir, epochFile), strconv.AppendInt(nil, b.node.Epoch(), 10), 0o600)
 }
