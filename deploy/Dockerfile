@@ -1,6 +1,5 @@
 # The programs and their libraries come from deploy/environment.yml, as in the release archive.
 #   docker build -t kvorum -f deploy/Dockerfile .                            kvorumd and kvorumctl
-#   docker build -t kvorum-demo --target demo -f deploy/Dockerfile .         the demo broker, too
 #   docker build -t kvorum-kafka --target kafka -f deploy/Dockerfile .       replaces Kafka's image for controllers
 #   docker run --rm -p 7400:7400 kvorum dev                                  try it
 # For programs that are already built, deploy/image.sh replaces the first stage, which ends at the first empty line.
@@ -45,10 +44,6 @@ HEALTHCHECK --start-period=10m --interval=10s --timeout=5s --retries=6 \
     CMD ["/usr/local/bin/kafka-entrypoint.sh", "health"]
 ENTRYPOINT ["/usr/local/bin/kafka-entrypoint.sh"]
 CMD ["controller"]
-
-FROM controller AS demo
-COPY --from=build /bundle/bin/demo_broker /usr/local/bin/
-HEALTHCHECK NONE
 
 # The volumes of Apache's and Confluent's images belong to user 1000.
 FROM controller AS kafka

@@ -3,8 +3,8 @@
 #   docker compose build
 #   docker compose up -d
 #   docker compose run --rm admin cluster init --if-needed --cluster-id compose    once
-#   docker compose run --rm admin topic create orders --partitions 6 --replication-factor 3
 #   docker compose run --rm reader whoami
+# The brokers need one ACL for the consumers' offsets, which docs/operations/docker.md creates.
 # The certificates are for development: all lie in one volume, with the key of their CA.
 x-certificates: &certificates
   certificates:

@@ -1,4 +1,4 @@
-# Three controllers with a volume each, and three demo brokers.
+# Three controllers and three example brokers, with a volume each. docs/operations/docker.md sends messages through them.
 #   docker compose -f deploy/compose.yaml build
 #   docker compose -f deploy/compose.yaml up -d
 #   docker compose -f deploy/compose.yaml run --rm admin cluster init --if-needed --cluster-id compose     once
@@ -42,11 +42,15 @@ x-after-controllers: &after-controllers
   controller-3: *healthy
 
 x-broker: &broker
-  image: kvorum-demo:latest
+  image: kvorum-example-broker:latest
   pull_policy: never
   restart: unless-stopped
+  # A broker waits up to 15 s for its leaderships to move, and then saves its epoch.
+  stop_grace_period: 20s
   depends_on: *after-controllers
-  environment: *resolver
+  environment:
+    KVORUM_ENDPOINTS: controller-1:7400,controller-2:7400,controller-3:7400
+    BROKER_ADDRESSES: broker-1:9000,broker-2:9000,broker-3:9000
 
 services:
   controller-1:
@@ -92,20 +96,24 @@ services:
 
   broker-1:
     <<: *broker
-    # This build reuses the stage that the build of controller-1 has compiled.
     build:
       context: ..
-      dockerfile: deploy/Dockerfile
-      target: demo
-    command: [demo_broker, --id, "1", --rack, a, --endpoints, "controller-1:7400,controller-2:7400,controller-3:7400", --advertise, "broker-1:9092"]
+      dockerfile: deploy/example-go-broker/Dockerfile
+    command: [serve, --id=1, "--address=broker-1:9000", "--listen=:9000", --data=/var/lib/broker]
+    volumes: ["broker-1:/var/lib/broker"]
   broker-2:
     <<: *broker
-    command: [demo_broker, --id, "2", --rack, b, --endpoints, "controller-1:7400,controller-2:7400,controller-3:7400", --advertise, "broker-2:9092"]
+    command: [serve, --id=2, "--address=broker-2:9000", "--listen=:9000", --data=/var/lib/broker]
+    volumes: ["broker-2:/var/lib/broker"]
   broker-3:
     <<: *broker
-    command: [demo_broker, --id, "3", --rack, c, --endpoints, "controller-1:7400,controller-2:7400,controller-3:7400", --advertise, "broker-3:9092"]
+    command: [serve, --id=3, "--address=broker-3:9000", "--listen=:9000", --data=/var/lib/broker]
+    volumes: ["broker-3:/var/lib/broker"]
 
 volumes:
   controller-1:
   controller-2:
   controller-3:
+  broker-1:
+  broker-2:
+  broker-3:

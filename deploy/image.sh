@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds the image from existing binaries, using deploy/Dockerfile without its compile stage.
 #   deploy/image.sh BIN_DIR TAG [OPTION OF build …]     with podman or docker; for example
-#   deploy/image.sh build/release/bin kvorum-demo --target demo
+#   deploy/image.sh build/release/bin kvorum-kafka --target kafka
 # Set KVORUM_BUILD_FLAGS to options that your engine always needs, for example --network=host.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)

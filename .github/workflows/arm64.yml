@@ -45,3 +45,7 @@ jobs:
       - run: docker compose up -d --build
       - run: docker compose run --rm admin cluster init --if-needed --cluster-id compose
       - run: docker compose run --rm admin --timeout 2m status --wait=healthy
+      - run: until docker compose run --rm --no-deps admin topic create greetings -r 3 --if-not-exists --wait applied; do sleep 1; done
+        timeout-minutes: 5
+      - run: echo hello | docker compose exec -T broker-1 broker produce greetings
+      - run: docker compose exec -T broker-1 broker consume greetings | grep -x hello

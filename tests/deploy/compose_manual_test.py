@@ -4,7 +4,8 @@
 Usage: compose_manual_test.py BIN_DIR OLDER_COMMIT OLDER_BIN_DIR
 The cluster starts on an older release, whose kvorumd and kvorumctl are in OLDER_BIN_DIR. It is upgraded, loses its
 leader and a volume, is rolled back, is upgraded again, and loses two and then all volumes. After each step, every
-acknowledged write must be present. The test replaces the images kvorum:latest and kvorum-demo:latest.
+acknowledged write must be present.
+The test replaces the images kvorum:latest and kvorum-example-broker:latest.
 It needs root, Podman, and docker with its compose plugin (but no Docker engine), and exits with 77 without them.
 """
 import os
@@ -15,6 +16,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+import containers
 from harness import USER_ENVIRONMENT, enter_network, run, wait_for
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration"))
@@ -30,7 +32,7 @@ NODES = (1, 2, 3)
 def build_images(programs: Path, commit: str, older_programs: Path, context: Path) -> None:
     flags = USER_ENVIRONMENT.get("KVORUM_BUILD_FLAGS", "").split()
     run("deploy/image.sh", programs, LIBRARY + NEWER)
-    run("deploy/image.sh", programs, LIBRARY + "kvorum-demo", "--target", "demo")
+    containers.build_example_broker()
     # Build the older image from its own Dockerfile, with prebuilt programs replacing the compile stage.
     context.mkdir()
     run("sh", "-c", 'git archive "$0" deploy | tar -xC "$1"', commit, context)

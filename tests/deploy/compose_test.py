@@ -1,12 +1,10 @@
 #!/usr/bin/env python3
-"""Checks that deploy/compose.yaml forms a cluster of three, and that the host can write whichever node leads.
+"""Checks that deploy/compose.yaml forms a cluster, whose brokers keep their messages through failures and restarts.
 
-Usage: compose_test.py BIN_DIR [--containers]
-With --containers, it uses podman-compose or docker compose and the images built by deploy/image.sh. Otherwise it runs
-the image's entry point for each service in a separate network namespace, which needs root but no engine.
-Exits with 77 if a prerequisite is missing.
+Usage: compose_test.py BIN_DIR
+It runs the image's entry point for each service in a separate network namespace, which needs root but no engine.
+BIN_DIR must also have the programs of tests/go/build.sh. Exits with 77 if a prerequisite is missing.
 """
-import contextlib
 import json
 import os
 import re
@@ -16,13 +14,14 @@ import subprocess
 import sys
 import tempfile
 from pathlib import Path
-from typing import Any, Protocol
+from typing import Any
 
 import yaml
-from containers import ROOT, SKIPPED, check_health, repeat, serve_docker_api
+from containers import ROOT, SKIPPED
+from harness import run, try_run, wait_for
 
 FILE = ROOT / "deploy/compose.yaml"
-PROJECT = "kvorum-test"
+BROKER = "go_example_broker"
 BRIDGE = "services"
 # A private mount namespace makes the service names resolve only inside the services.
 ENTER = 'mount --bind "$1" /etc/hosts && hostname "$2" && shift 2 && exec "$@"'
@@ -31,37 +30,6 @@ ENTER = 'mount --bind "$1" /etc/hosts && hostname "$2" && shift 2 && exec "$@"'
 def skip(why: str) -> None:
     print(f"skipped: {why}")
     sys.exit(SKIPPED)
-
-
-class Engine(Protocol):
-    def up(self) -> None: ...
-    def run(self, service: str, *command: str) -> None: ...
-    def kill(self, service: str) -> None: ...
-    def down(self) -> None: ...
-
-
-class Containers:
-    def __init__(self, work: Path, cleanup: contextlib.ExitStack) -> None:
-        docker = subprocess.run(["docker", "compose", "version"], capture_output=True, check=False).returncode == 0
-        if not docker and not shutil.which("podman-compose"):
-            skip("neither podman-compose nor docker compose is installed")
-        if docker and shutil.which("podman"):  # deploy/image.sh prefers Podman, so the images are there
-            os.environ["DOCKER_HOST"] = serve_docker_api(work, cleanup)
-            repeat(lambda: check_health(PROJECT), cleanup)
-        program = ["docker", "compose"] if docker else ["podman-compose"]
-        self.compose = [*program, "-p", PROJECT, "-f", str(FILE)]
-
-    def up(self) -> None:
-        subprocess.run([*self.compose, "up", "-d"], check=True)
-
-    def run(self, service: str, *command: str) -> None:
-        subprocess.run([*self.compose, "run", "--rm", "--no-deps", service, *command], check=True)
-
-    def kill(self, service: str) -> None:
-        subprocess.run([*self.compose, "stop", "-t", "0", service], check=True)
-
-    def down(self) -> None:
-        subprocess.run([*self.compose, "down", "--volumes"], check=False)
 
 
 class Networks:
@@ -99,26 +67,42 @@ class Networks:
                                                     f"TCP:{self.addresses[service]}:{inside}"],
                                                    stderr=subprocess.DEVNULL))
 
-    def start(self, service: str, *command: str) -> subprocess.Popen[bytes]:
-        settings = self.services[service]
-        entrypoint = settings.get("entrypoint", [str(ROOT / "deploy/container-entrypoint.sh")])
+    def start(self, service: str, *command: str, **variables: str) -> subprocess.Popen[bytes]:
+        settings, data = self.services[service], str(self.work / service)
+        is_broker = settings.get("image", "").startswith("kvorum-example-broker:")
+        entrypoint = settings.get("entrypoint", [BROKER if is_broker else ROOT / "deploy/container-entrypoint.sh"])
+        words = command or settings.get("command", ["controller"])
+        for volume in settings.get("volumes", []):
+            words = [word.replace(volume.split(":")[1], data) for word in words]
         environment = {**settings.get("environment", {}), "PATH": f"{self.programs}:/usr/bin:/bin:/usr/sbin:/sbin",
-                       "KVORUM_DATA_DIR": str(self.work / service)}
+                       "KVORUM_DATA_DIR": data, **variables}
         with open(self.work / f"{service}.log", "wb") as log:
             return subprocess.Popen(
                 ["ip", "netns", "exec", service, "unshare", "--uts", "--mount", "sh", "-c", ENTER, "sh",
-                 str(self.work / "hosts"), service, *entrypoint,
-                 *(command or settings.get("command", ["controller"]))],
-                env=environment, stdout=log, stderr=log)
+                 self.work / "hosts", service, *entrypoint, *words],
+                env=environment, stdin=subprocess.PIPE, stdout=log, stderr=log)
 
-    def run(self, service: str, *command: str) -> None:
-        code = self.start(service, *command).wait(timeout=90)
-        output = (self.work / f"{service}.log").read_text(encoding="utf-8")
-        print(f"{service}: {output}")
-        assert code == 0, f"{service} ended with {code}"
+    def log(self, service: str) -> str:
+        return (self.work / f"{service}.log").read_text(encoding="utf-8")
+
+    def run(self, service: str, *command: str, stdin: str = "") -> str:
+        process = self.start(service, *command)
+        process.communicate(stdin.encode(), timeout=90)
+        print(f"{service}: {self.log(service)}")
+        assert process.returncode == 0, f"{service} ended with {process.returncode}"
+        return self.log(service)
+
+    def is_ready(self, broker: str) -> bool:
+        return try_run("curl", "--fail", "--noproxy", "*", f"{self.addresses[broker]}:9000/readyz").returncode == 0
 
     def kill(self, service: str) -> None:
         self.running.pop(service).kill()
+
+    def stop(self, service: str) -> None:
+        """Fails unless the service stops gracefully within its grace period."""
+        self.running[service].terminate()
+        grace_s = int(self.services[service]["stop_grace_period"].removesuffix("s"))
+        assert self.running[service].wait(grace_s) == 0, self.log(service)
 
     def down(self) -> None:
         for process in (*self.running.values(), *self.ports):
@@ -140,43 +124,62 @@ def enter_network() -> None:
     os.execvp("unshare", ["unshare", "--net", "--mount", *sys.argv, "--inside"])
 
 
-def try_out(engine: Engine, kvorumctl: Path) -> None:
+def restart_gracefully(engine: Networks) -> None:
+    """Leaves the last leader down. Kvorum then elects broker 2 only if that presents the epoch that it has saved."""
+    for broker in ("broker-1", "broker-2", "broker-3"):
+        engine.stop(broker)
+    # A process that stops before it has registered must keep the saved epoch.
+    engine.running["broker-2"] = engine.start("broker-2", KVORUM_ENDPOINTS="127.0.0.1:7400")
+    wait_for(lambda: "is listening" in engine.log("broker-2"), "the broker starts")
+    assert not engine.is_ready("broker-2")
+    engine.stop("broker-2")
+    for broker in ("broker-1", "broker-2"):
+        engine.running[broker] = engine.start(broker)
+
+
+def try_out(engine: Networks, kvorumctl: Path) -> None:
     # Follow the instructions in the file's header comment.
     head = FILE.read_text(encoding="utf-8")
     [endpoints] = re.findall(r"^# +export KVORUM_ENDPOINTS=(.*)$", head, re.MULTILINE)
 
-    def ctl(*arguments: str) -> str:
-        print("$ kvorumctl", *arguments, flush=True)
-        return subprocess.check_output([kvorumctl, "--endpoints", endpoints, "--timeout", "30s", *arguments],
-                                       text=True)
+    def ctl(*arguments: str) -> Any:
+        return json.loads(run(kvorumctl, "--endpoints", endpoints, "--timeout=30s", "-ojson", *arguments))
 
     # No service may bootstrap a cluster, because some engines start all services regardless of their profiles.
-    for service, settings in yaml.safe_load(head)["services"].items():
+    for service, settings in engine.services.items():
         assert "init" not in settings.get("command", []), service
     engine.up()
     [init] = re.findall(r"^#.* run --rm admin (cluster init .*?)  +once$", head, re.MULTILINE)
     engine.run("admin", *init.split())
     engine.run("admin", *init.split())  # once more: it changes nothing
-    ctl("entry", "put", "before", "1")
-    leader = json.loads(ctl("-o", "json", "status"))["leader_id"]
-    engine.kill(f"controller-{leader}")
-    ctl("entry", "put", "after", "2")
-    assert ctl("entry", "get", "before", "--raw").strip() == "1"
-    ctl("topic", "create", "orders", "--partitions", "3", "--replication-factor", "3", "--wait", "applied")
-    print(ctl("status"))
+    wait_for(lambda: all(engine.is_ready(f"broker-{broker}") for broker in (1, 2, 3)), "the brokers are ready")
+    ctl("topic", "create", "orders", "--replication-factor=3", "--min-insync-replicas=2", "--wait=applied")
+    engine.run("client", "produce", "orders", stdin="before\n")
+    assert engine.run("client", "consume", "orders") == "before\n"
+
+    topic = ctl("topic", "get", "orders")
+    leader = f"broker-{topic['partitions'][0]['leader']}"
+    engine.kill(f"controller-{topic['header']['leader_id']}")
+    engine.kill(leader)
+    ctl("entry", "put", "key", "value")  # the host can write whichever controller leads
+    engine.run("client", "produce", "orders", stdin="after\n")
+    engine.running[leader] = engine.start(leader)
+    wait_for(lambda: engine.is_ready(leader), "the broker is in sync")
+    assert len(ctl("topic", "get", "orders")["partitions"][0]["isr"]) == 3
+
+    restart_gracefully(engine)
+    assert set(engine.run("client", "consume", "orders").splitlines()) == {"after"}  # a retry can store it twice
 
 
 def main() -> None:
     programs = Path(sys.argv[1]).resolve()
-    containers = "--containers" in sys.argv
-    if not containers:
-        enter_network()
-    with tempfile.TemporaryDirectory(prefix="kvorum-compose-") as work, contextlib.ExitStack() as cleanup:
-        engine: Engine
-        if containers:
-            engine = Containers(Path(work), cleanup)
-        else:
-            engine = Networks(programs, Path(work), yaml.safe_load(FILE.read_text(encoding="utf-8"))["services"])
+    if not (programs / BROKER).exists():
+        skip("the example broker needs Go")
+    enter_network()
+    services = yaml.safe_load(FILE.read_text(encoding="utf-8"))["services"]
+    services["client"] = services["broker-2"] | {"profiles": ["client"], "volumes": []}
+    with tempfile.TemporaryDirectory(prefix="kvorum-compose-") as work:
+        engine = Networks(programs, Path(work), services)
         try:
             try_out(engine, programs / "kvorumctl")
         finally:

@@ -37,6 +37,13 @@ def build_kvorum(programs: Path, tag: str, *flags: str) -> None:
     subprocess.run([ROOT / "deploy/image.sh", programs, tag, "--quiet", *flags], check=True)
 
 
+def build_example_broker() -> None:
+    """Builds the image that deploy/compose.yaml names, under the name where Docker looks for it."""
+    flags = USER_ENVIRONMENT.get("KVORUM_BUILD_FLAGS", "").split()
+    subprocess.run(["podman", "build", *flags, "--quiet", "--tag", "docker.io/library/kvorum-example-broker:latest",
+                    "--file", ROOT / "deploy/example-go-broker/Dockerfile", ROOT], check=True)
+
+
 def kafka_image() -> str:
     """Returns the image in KAFKA_IMAGE, which must be present, or else builds a substitute from Kafka's jars."""
     if image := os.environ.get("KAFKA_IMAGE"):

@@ -19,7 +19,6 @@ if ! "$engine" info >/dev/null 2>&1; then
     exit 77
 fi
 deploy/image.sh "$bin" kvorum
-deploy/image.sh "$bin" kvorum-demo --target demo
 
 # Subtract the base image, because it is larger if it was built with debootstrap.
 "$engine" image inspect "$debian" >/dev/null 2>&1 || "$engine" pull -q "$debian"

@@ -1,0 +1,111 @@
+#!/usr/bin/env python3
+"""Runs the README's Compose steps in containers, without and with TLS, and then kills and restarts containers.
+
+Usage: compose_containers_test.py BIN_DIR
+It needs root, Podman, and docker with its compose plugin (but no Docker engine), and exits with 77 without them. It
+replaces the images kvorum:latest and kvorum-example-broker:latest. It omits --build, which would compile Kvorum.
+"""
+import contextlib
+import json
+import os
+import re
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+import containers
+from harness import enter_network
+
+sys.path.insert(0, str(containers.ROOT / "tests/integration"))
+import typed_manual  # noqa: E402
+
+PROJECT = f"kvorum-readme-{os.getpid()}"
+MANUAL = typed_manual.read_runbooks("docker")
+[README_STEPS] = re.findall(r"```bash\n(export COMPOSE_FILE=.*?)```", typed_manual.read_file("README.md"), re.DOTALL)
+SELECT, START, *SEND = README_STEPS.replace(" --build", "").splitlines()
+
+
+class Reader(typed_manual.Shell):
+    def type_command(self, command: str, patience_s: float = 0) -> str:
+        # The shell reads commands from its standard input, which Compose would consume.
+        return super().type_command(f"{{ {command}; }} </dev/null", patience_s)
+
+    def produce(self, text: str, broker: int) -> None:
+        self.type_command(f"echo {text} | docker compose exec -T broker-{broker} broker produce greetings")
+
+    def read_all(self, group: str) -> list[str]:
+        """Returns the messages without the duplicates that a retry can store."""
+        output = self.type_command(f"docker compose exec -T broker-1 broker consume --group {group} greetings")
+        return list(dict.fromkeys(output.splitlines()))
+
+    def describe_topic(self) -> tuple[int, int]:
+        """Returns the active controller and the leader of the topic's partition."""
+        topic = json.loads(self.type_command("kvorumctl --timeout 1m -o json topic get greetings"))
+        return topic["header"]["leader_id"], topic["partitions"][0]["leader"]
+
+
+def follow_the_readme(reader: Reader) -> None:
+    output = "".join(map(reader.type_command, (SELECT, START, *SEND)))
+    assert output.endswith("stored at offset 0\nhello\n"), output
+
+
+def kill_the_leaders(reader: Reader) -> None:
+    reader.type_block(MANUAL["Use Compose"][0])
+    controller, broker = reader.describe_topic()
+    reader.type_command(f"docker compose kill controller-{controller} broker-{broker}")
+    reader.produce("again", broker % 3 + 1)
+    reader.type_command("docker compose up -d")
+    reader.type_command("kvorumctl --timeout 2m status --wait=healthy")
+    assert reader.read_all("after-kill") == ["hello", "again"]
+
+
+def restart_without_the_last_leader(reader: Reader) -> None:
+    """Kvorum elects broker 2 only if its new container presents the epoch that the old one has saved."""
+    for broker in (1, 2, 3):
+        reader.type_command(f"docker compose stop broker-{broker}")
+    reader.type_command("docker compose down && docker compose up -d broker-1 broker-2")
+    assert reader.read_all("after-restart") == ["hello", "again"]
+
+
+def follow_the_manual_with_tls(reader: Reader) -> None:
+    select, allow_offsets = MANUAL["Turn on TLS"]
+    reader.type_block(select)
+    reader.type_command(START)
+    for block in (allow_offsets, *MANUAL["Produce and consume"]):
+        reader.type_block(block)
+    assert "User:reader" in reader.type_command("docker compose run --rm reader whoami")
+    assert "User:broker-" in reader.type_command("docker compose run --rm --no-deps admin history")
+
+
+def main() -> None:
+    containers.require_compose()
+    programs = Path(sys.argv[1]).resolve()
+    containers.build_kvorum(programs, "docker.io/library/kvorum:latest")
+    containers.build_example_broker()
+    enter_network()
+    with contextlib.ExitStack() as stack:
+        work = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kvorum-compose-")))
+        (work / "deploy").symlink_to(containers.ROOT / "deploy")
+        address = containers.serve_docker_api(work, stack)
+        plugins = os.environ.get("DOCKER_CONFIG", Path.home() / ".docker")
+        reader = Reader(str(work), f"{programs}:{os.environ['PATH']}")
+        reader.type_command(f"export DOCKER_HOST={address} DOCKER_CONFIG='{plugins}'"
+                            f" COMPOSE_PROJECT_NAME={PROJECT} COMPOSE_PROGRESS=quiet")
+        compose = ["docker", "--host", address, "compose", "-p", PROJECT]
+        stack.callback(subprocess.call, [*compose, "--progress", "quiet", "down", "--volumes", "--timeout", "0"])
+        containers.repeat(lambda: containers.check_health(PROJECT), stack)
+        stack.callback(containers.end_group, reader.bash.pid)
+        try:
+            follow_the_readme(reader)
+            kill_the_leaders(reader)
+            restart_without_the_last_leader(reader)
+            reader.type_command("docker compose down --volumes --timeout 0")
+            follow_the_manual_with_tls(reader)
+        except BaseException:
+            subprocess.call([*compose, "logs", "--tail", "12"])
+            raise
+
+
+if __name__ == "__main__":
+    main()
