@@ -4,8 +4,10 @@ name: Kubernetes
 on:
   pull_request:
     paths:
+      - client/go/example/broker/**
       - deploy/container-entrypoint.sh
       - deploy/example-brokers/**
+      - deploy/example-go-broker/**
       - deploy/example-service/**
       - deploy/helm/**
       - deploy/layer/**

@@ -152,6 +152,22 @@ class KubernetesTest(unittest.TestCase):
                           self.find("chart all", "Service", host)["spec"]["ports"])
             self.assertIn(host, self.find("chart all", "Certificate", "kvorum-controller")["spec"]["dnsNames"])
 
+    def test_each_go_broker_has_its_own_service_and_certificate(self) -> None:
+        brokers = self.find("examples", "StatefulSet", "broker")["spec"]
+        [volume] = brokers["template"]["spec"]["volumes"]
+        sources = volume["projected"]["sources"]
+        self.assertEqual(len(sources), brokers["replicas"])
+        for broker_id, source in enumerate(sources, brokers["ordinals"]["start"]):
+            pod = f"broker-{broker_id}"
+            certificate = self.find("examples", "Certificate", pod)["spec"]
+            self.assertEqual((certificate["commonName"], certificate["secretName"]), (pod, source["secret"]["name"]))
+            self.find("chart all", "Issuer", certificate["issuerRef"]["name"])
+            self.assertEqual({item["key"]: item["path"] for item in source["secret"]["items"]},
+                             {file: f"{pod}/{file}" for file in ("tls.crt", "tls.key", "ca.crt")})
+            service = self.find("examples", "Service", pod)["spec"]
+            self.assertEqual(service["selector"], {"statefulset.kubernetes.io/pod-name": pod})
+            self.assertTrue(service["publishNotReadyAddresses"])
+
     def test_only_controllers_are_selected(self) -> None:
         labels = self.find("chart all", "StatefulSet")["spec"]["template"]["metadata"]["labels"]
         selectors = [self.find("chart all", "Service")["spec"]["selector"],

@@ -25,8 +25,10 @@ build_kafka() {
 {
     "$root/deploy/image.sh" "$1" localhost/kvorum:test --tag localhost/kvorum:next
     podman build "${flags[@]}" --tag localhost/visits:test --file "$root/deploy/example-service/Dockerfile" "$root"
+    podman build "${flags[@]}" --tag localhost/kvorum-example-broker:test \
+        --file "$root/deploy/example-go-broker/Dockerfile" "$root"
     build_kafka
     podman build "${flags[@]}" --tag localhost/kafka-with-kvorum:test --build-arg BASE_IMAGE=localhost/kafka:test \
         --build-arg KVORUM_IMAGE=localhost/kvorum:test "$root/deploy/layer"
 } >&2
-printf '%s\n' localhost/kvorum:{test,next} localhost/{visits,kafka,kafka-with-kvorum}:test
+printf '%s\n' localhost/kvorum:{test,next} localhost/{visits,kvorum-example-broker,kafka,kafka-with-kvorum}:test

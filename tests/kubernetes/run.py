@@ -8,6 +8,7 @@ import traceback
 from pathlib import Path
 
 import bad_releases
+import brokers
 import crashes
 import disasters
 import layer
@@ -20,7 +21,7 @@ from harness import say
 
 SCENARIOS = {scenario.__name__: scenario for scenario in (
     routine.rollouts, routine.service, bad_releases.bad_releases, crashes.crashes, routine.securing,
-    routine.membership, disasters.disasters, manifests.kafka, layer.layer,
+    routine.membership, disasters.disasters, brokers.brokers, manifests.kafka, layer.layer,
     layer.layer_with_provider, layer.layer_loses_two_claims, subchart.subchart)}
 
 
