@@ -230,7 +230,8 @@ class KubernetesTest(unittest.TestCase):
         self.assertEqual([manifest["spec"]["issuerRef"] for manifest in issued], [{"name": "a"}] * 2)
 
     def test_an_empty_list_of_peers_opens_no_port(self) -> None:
-        [policy] = render_chart("--set-json=networkPolicy.clients=[]", "--show-only=templates/network.yaml")
+        [policy] = render_chart("--set-json=networkPolicy.clients=[]", "--set=settings.trusted-network=false",
+                                "--show-only=templates/network.yaml")
         self.assertTrue(all(rule["from"] for rule in policy["spec"]["ingress"]), policy)
 
     def test_settings_become_flags(self) -> None:
