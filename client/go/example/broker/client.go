@@ -10,6 +10,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -19,7 +20,8 @@ import (
 
 const retryTimeout = 30 * time.Second // longer than a failover
 
-var httpClient = &http.Client{Transport: &http.Transport{}} // follows redirects, and uses no proxy
+// httpClient follows redirects, and uses no proxy. The address of a deleted pod can drop connection attempts silently.
+var httpClient = &http.Client{Transport: &http.Transport{DialContext: (&net.Dialer{Timeout: maxLag}).DialContext}}
 
 // call sends a string as it is and any other request as JSON, and decodes the response.
 func call(ctx context.Context, timeout time.Duration, method, address, path string, request, response any) error {
