@@ -13,9 +13,10 @@ import subprocess
 import sys
 import tempfile
 from pathlib import Path
+from typing import Any
 
 import containers
-from harness import enter_network
+from harness import enter_network, wait_for
 
 sys.path.insert(0, str(containers.ROOT / "tests/integration"))
 import typed_manual  # noqa: E402
@@ -39,10 +40,8 @@ class Reader(typed_manual.Shell):
         output = self.type_command(f"docker compose exec -T broker-1 broker consume --group {group} greetings")
         return list(dict.fromkeys(output.splitlines()))
 
-    def describe_topic(self) -> tuple[int, int]:
-        """Returns the active controller and the leader of the topic's partition."""
-        topic = json.loads(self.type_command("kvorumctl --timeout 1m -o json topic get greetings"))
-        return topic["header"]["leader_id"], topic["partitions"][0]["leader"]
+    def describe_topic(self) -> Any:
+        return json.loads(self.type_command("kvorumctl --timeout 1m -o json topic get greetings"))
 
 
 def follow_the_readme(reader: Reader) -> None:
@@ -52,11 +51,12 @@ def follow_the_readme(reader: Reader) -> None:
 
 def kill_the_leaders(reader: Reader) -> None:
     reader.type_block(MANUAL["Use Compose"][0])
-    controller, broker = reader.describe_topic()
+    topic = reader.describe_topic()
+    controller, broker = topic["header"]["leader_id"], topic["partitions"][0]["leader"]
     reader.type_command(f"docker compose kill controller-{controller} broker-{broker}")
     reader.produce("again", broker % 3 + 1)
-    reader.type_command("docker compose up -d")
-    reader.type_command("kvorumctl --timeout 2m status --wait=healthy")
+    reader.type_command(f"docker compose start controller-{controller} broker-{broker}")
+    wait_for(lambda: len(reader.describe_topic()["partitions"][0]["isr"]) == 3, "the broker is in sync", interval=1)
     assert reader.read_all("after-kill") == ["hello", "again"]
 
 

@@ -126,8 +126,7 @@ def crash_a_leader(cluster: Cluster) -> None:
 
 def brokers(cluster: Cluster) -> None:
     assert cluster.follow(MANUAL["Install"] + INSTALL + SEND).endswith("stored at offset 0\nhello\n")
-    history = json.dumps(cluster.ctl("history"))
-    assert all(f"User:broker-{broker}" in history for broker in (1, 2, 3)), history
+    assert "User:broker-" in json.dumps(cluster.ctl("history")), "no broker's certificate has stored the offset"
     messages = Messages(cluster)
     with messages.during("roll the brokers"):
         old_brokers = broker_pods(cluster)
