@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the linters for C++, Go, Java, JavaScript, Python and shell scripts, and checks the length limits.
+"""Runs the linters for C++, Go, Java, JavaScript, TypeScript, Python and shell, and checks the length limits.
 
 Usage: lint.py [--build DIR] [--skip TOOL]... [FILE ...]
 By default it checks all files not listed in older_than_lint.txt. If you rewrite a listed file, delete its line.
@@ -33,7 +33,7 @@ TOOLS = ("clang-format", "clang-tidy", "shellcheck", "flake8", "mypy", "checksty
 PROGRAMS = {tool: f"{tool}-22" if shutil.which(f"{tool}-22") else tool for tool in TOOLS} | {"oxlint": "npx"}
 CLANG_TIDY = PROGRAMS["clang-tidy"]
 CPP = (".h", ".cc")
-JAVASCRIPT = (".js", ".mjs")
+JAVASCRIPT = (".js", ".mjs", ".ts")
 OXLINT = "oxlint@1.101.0"
 # clang-tidy spends most of its time on shared headers, so it checks each of these groups of folders as one unit. A file
 # belongs to the first group that has it. File-local names must be unique within a group and namespace.

@@ -32,6 +32,8 @@ FILES = {  # name: (text, expected finding)
     "valid.js": ("export const half = (number) => number / 2;\n", ""),
     "undefined.js": ("console.log(missing);\n", "no-undef"),
     "unused.mjs": ("import fs from 'node:fs';\n", "no-unused-vars"),
+    "valid.ts": ("export const half = (value: number): number => value / 2;\n", ""),
+    "loose.ts": ("export const isOne = (value: number): boolean => value == 1;\n", "eqeqeq"),
     "size.js": ("export function long() {\n" + "  console.log();\n" * 61 + "}\n", "max-lines-per-function"),
     "Sound.java": ("record Sound(int number) {}\n", ""),
     "Unused.java": ("import java.util.List;\n\nclass Unused {}\n", "UnusedImports"),
@@ -62,7 +64,8 @@ class LintTest(unittest.TestCase):
     def test_selects_new_files_of_every_language(self) -> None:
         files = set(lint.new_files())
         self.assertLessEqual({".ci/run", "deploy/debian/postinst", "server/admin/files/page.js",
-                              "tests/page/page_test.mjs", "tests/bench/kafka/fleet/main.go"}, files)
+                              "client/examples/node/broker.ts", "tests/page/page_test.mjs",
+                              "tests/bench/kafka/fleet/main.go"}, files)
         older = (lint.ROOT / "tests/tools/older_than_lint.txt").read_text().split()
         self.assertFalse(files & {"LICENSE", "deploy/Dockerfile", "client/go/kvorumv1/raft.pb.go", *older})
 
