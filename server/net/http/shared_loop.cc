@@ -310,7 +310,11 @@ void SharedLoop::Flush() { impl_->Flush(); }
 void SharedLoop::Drain() {
   std::packaged_task<void()> reached([this] { impl_->Handle([] {}); });
   const std::future<void> done = reached.get_future();
-  asio::post(impl_->io, [reached = std::move(reached)]() mutable { reached(); });
+  // Asio queues the posts of a running handler only when it returns, so they can follow the first
+  // post here. The second post follows them.
+  asio::post(impl_->io, [&io = impl_->io, reached = std::move(reached)]() mutable {
+    asio::post(io, [reached = std::move(reached)]() mutable { reached(); });
+  });
   done.wait();
 }
 
