@@ -57,11 +57,11 @@ void StreamChecker::Apply(const v1::Commit& commit) {
 
 void StreamChecker::CheckState() {
   const std::shared_ptr<const MetadataImage> truth = TruthAt(position()->offset());
-  // Subscribers do not see the replies that controllers keep.
+  // Subscribers do not see the private records. The list of stalled brokers is in kafka().
   KVORUM_CHECK(image_->StateHash() == truth->StateHash() - truth->requests().state_hash -
                                           truth->sessions().state_hash -
                                           truth->claims().state_hash - truth->store().state_hash -
-                                          truth->tenants().state_hash,
+                                          truth->tenants().state_hash - truth->kafka().state_hash,
                "invariant 21 StateHashAgree: {} differs from the committed state at {}", who(),
                end_offset());
 }
