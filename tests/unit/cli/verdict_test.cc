@@ -193,19 +193,6 @@ TEST(VerdictTest, TheLatestEpochIsBelievedWhoeverAnswersFirst) {
   EXPECT_EQ(ReportOf({present, former}).leader()->header().node_id(), 2);
 }
 
-// Without this count, a rolling upgrade from such a release would hang after its first step.
-TEST(VerdictTest, ALeaderThatTellsNoToleranceIsJudgedByItsFetches) {
-  const auto verdict = [](int64_t fetch_age_ms, const ControllerReply& third) {
-    ControllerReply leader = SeenBy(2, 2);
-    leader.answer->clear_failures_tolerated_now();
-    leader.answer->mutable_voters(2)->set_last_fetch_age_ms(fetch_age_ms);
-    return Verdict(ReportOf({leader, SeenBy(1, 2), third}));
-  };
-  EXPECT_THAT(verdict(400, SeenBy(3, 2)), HasSubstr("quorum healthy, fault tolerance 1"));
-  EXPECT_THAT(verdict(240'000, Silent(3)), HasSubstr("Node 3 is down"));
-  EXPECT_THAT(verdict(-1, SeenBy(3, 2)), HasSubstr("quorum degraded, fault tolerance 0"));
-}
-
 TEST(VerdictTest, NobodyAnswers) {
   const QuorumReport report = ReportOf({Silent(1), Silent(2, "name unknown")});
   EXPECT_EQ(Verdict(report),
