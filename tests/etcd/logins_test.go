@@ -55,7 +55,7 @@ func TestALoginOutlastsProvisioningAndRestarts(t *testing.T) {
 	c, ctx := cluster.Start(t, cluster.Options{NoTenant: true}), bounded(t)
 	client := addTenant(c, "app")
 	token := tokenOf(t, c.Members[0], "app", passwordOf("app"))
-	requireMatch(t, token, `\.9223372036854775807\.`) // its expiry
+	requireMatch(t, token, `\.[89]\d{18}\.`) // members of 0.7 read this as an expiry, billions of years away
 	session := ok(concurrency.NewSession(client, concurrency.WithTTL(120)))(t)
 	lock := concurrency.NewMutex(session, "lock")
 	cluster.Must(t, lock.Lock(ctx))

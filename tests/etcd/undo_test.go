@@ -58,7 +58,8 @@ func TestHistoryNamesTheCallerAndUndoBringsKeysBack(t *testing.T) {
 	}
 	requireEqual(t, "the events", seen, "/pods/a=old@10 /secrets/a=old@10 ")
 	tenant(0, `KEY\nrevert +/secrets/b\ndelete +/secrets/c\n`, "undo", "--prefix=/secrets/", "--revision=6", "--revert", "--delete-new", "--yes")
-	tenant(0, "^there is nothing to undo", "undo", "--prefix=/secrets/", "--revision=6", "--revert", "--delete-new")
+	tenant(0, `KEY\nskip: new and deleted +/secrets/c\nthere is nothing to undo`,
+		"undo", "--prefix=/secrets/", "--revision=6", "--revert", "--delete-new")
 	requireEqual(t, "a reverted value", string(ok(client.Get(ctx, "/secrets/b"))(t).Kvs[0].Value), "old")
 	tenant(0, ` 11 +\S+ +undo.* deleted +/secrets/c`, "history", "--key=/secrets/c")
 }
