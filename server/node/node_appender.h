@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/leader/log_appender.h"
+#include "server/controller/active_controller.h"
 #include "server/node/node.h"
 
 namespace kvorum {
