@@ -34,8 +34,10 @@ std::string Scrape(const Cluster& cluster, int index) {
 }
 
 TEST(MonitoringTest, RulesAndDashboardAskForWhatAClusterServes) {
+  const std::string tenant_port = std::to_string(FreePorts(1).front());
   // With this limit, the broker's one subscription is listed among the largest consumers.
-  Cluster cluster({.run_flags = {"--stream-max-subscriptions=50", "--etcd-listener=127.0.0.1:0"},
+  Cluster cluster({.run_flags = {"--stream-max-subscriptions=50", "--etcd-listener=127.0.0.1:0",
+                                 fmt::format("--etcd-tenant-ports={0}-{0}", tenant_port)},
                    .is_secure = true});
   cluster.StartAll();
   ASSERT_GE(cluster.WaitForLeader(), 0);
@@ -46,13 +48,17 @@ TEST(MonitoringTest, RulesAndDashboardAskForWhatAClusterServes) {
   ASSERT_EQ(Kvorumctl(cluster, {"topic", "create", "t", "--wait", "applied"}).exit_code, 0);
   ASSERT_EQ(Kvorumctl(cluster, {"topic", "create", "shards", "--exclusive"}).exit_code, 0);
   ASSERT_EQ(Kvorumctl(cluster, {"entry", "put", "--namespace", "app", "k", "v"}).exit_code, 0);
-  ASSERT_EQ(Kvorumctl(cluster, {"tenant", "create", "app", "--principal", "User:app"}).exit_code,
-            0);
+  ASSERT_EQ(
+      Kvorumctl(cluster, {"tenant", "create", "app", "--principal", "User:app", "--port",
+                          tenant_port, "--client-ca", cluster.IdentityOf("stranger") + "/ca.crt"})
+          .exit_code,
+      0);
   ASSERT_EQ(Kvorumctl(cluster, {"snapshot", "make"}).exit_code, 0);
   ASSERT_TRUE(Eventually([&] {
     const std::string page = Scrape(cluster, cluster.WaitForLeader());
     return Contains(page, "\nkvorum_service_crashes_total{") &&
-           Contains(page, "\nkvorum_tenant_watches{");
+           Contains(page, "\nkvorum_tenant_watches{") &&
+           Contains(page, "\nkvorum_tenant_client_ca_expiry_seconds{");
   }));
   ASSERT_NE(Kvorumctl(cluster,
                       {"--tls-directory", cluster.IdentityOf("stranger"), "topic", "delete", "t"})
