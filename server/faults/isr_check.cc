@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "server/base/uuid.h"
+#include "server/metadata/topics/topic_names.h"
 
 namespace kvorum::faults {
 
@@ -37,7 +37,7 @@ bool IsrCheck::OnProposed(const v1::AlterPartitionRequest& request) {
 }
 
 void IsrCheck::CheckMembers(const v1::AlterPartitionRequest::Item& item) {
-  const std::optional<Uuid> id = Uuid::Parse(item.topic_id());
+  const std::optional<Uuid> id = ParseTopicId(item.topic_id());
   const auto topic = id.has_value() ? topics_.find(id->ToBytes()) : topics_.end();
   if (topic == topics_.end()) {
     return;

@@ -127,8 +127,8 @@ ARROWS = {
                       "server/controller/balance_driver.h", "server/shards/node_reports.h"],
                      NO_ROCKSDB + NO_SPDLOG),
     # It stands outside the controllers, as their client; only server/cmd may include it.
-    "server/faults": (["server/base", "server/rpc", "client/cpp", "kvorum/v1", "kvorum/dev/v1"],
-                      NO_ROCKSDB + NO_SPDLOG),
+    "server/faults": (["server/base", "server/rpc", "client/cpp", "kvorum/v1", "kvorum/dev/v1",
+                       "server/metadata/topics/topic_names.h"], NO_ROCKSDB + NO_SPDLOG),
 }
 # The folders that assemble a process may include every server folder above them but server/faults.
 for name in ("server/bootstrap", "server/daemon", "server/kafka/take_over", "server/kafka/check"):
