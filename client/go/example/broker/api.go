@@ -25,7 +25,7 @@ const (
 	requestTimeout  = 10 * time.Second
 )
 
-var groupPattern = regexp.MustCompile(`^[\w.-]{1,100}$`)
+var groupPattern = regexp.MustCompile(`^\w[\w.-]{0,99}$`)
 
 type offsetBody struct {
 	Offset int64 `json:"offset"`

@@ -61,21 +61,26 @@ func parseRemote(flags *flag.FlagSet, arguments []string) (remote, error) {
 	brokers := flags.String("brokers", usual, "ask these `addresses` for the leader")
 	partition := flags.Int("partition", 0, "use this partition")
 	if flags.Parse(arguments); flags.NArg() != 1 {
-		return remote{}, fmt.Errorf("usage: %s [FLAGS] TOPIC", flags.Name())
+		return remote{}, fmt.Errorf("usage: %s [FLAGS] TOPIC, with all flags before the topic", flags.Name())
 	}
 	return remote{strings.Split(*brokers, ","), fmt.Sprintf("/topics/%s/%d/", url.PathEscape(flags.Arg(0)), *partition)}, nil
 }
 
 // call tries the brokers in turn. A retry can store a message twice.
 func (r remote) call(method, path string, request, response any) error {
-	for attempt, start := 0, time.Now(); ; attempt++ {
+	var reason error // a broker's refusal says more than a later attempt to reach a dead one
+	for attempt, start := 0, time.Now(); time.Since(start) < retryTimeout; attempt++ {
 		err := call(context.Background(), requestTimeout+time.Second, method, r.brokers[attempt%len(r.brokers)], r.path+path, request, response)
 		refused, isRefused := errors.AsType[refusal](err)
-		if err == nil || (isRefused && refused.status != http.StatusServiceUnavailable) || time.Since(start) > retryTimeout {
+		if err == nil || (isRefused && refused.status != http.StatusServiceUnavailable) {
 			return err
+		}
+		if _, wasRefused := errors.AsType[refusal](reason); isRefused || !wasRefused {
+			reason = err
 		}
 		time.Sleep(retryPause)
 	}
+	return reason
 }
 
 // produce sends each line of the standard input as one message.
@@ -91,6 +96,9 @@ func produce(arguments []string) error {
 			return err
 		}
 		fmt.Println("stored at offset", stored.Offset)
+	}
+	if errors.Is(lines.Err(), bufio.ErrTooLong) {
+		return fmt.Errorf("a message can have at most %d bytes", maxMessageBytes)
 	}
 	return lines.Err()
 }
