@@ -172,13 +172,18 @@ ExitCode Finish(const CommandContext& context, const Result<Response>& answer,
     context.PrintJson(*answer);
   }
   ExitCode exit_code = ExitCode::kOk;
+  int failures = 0;
   for (const auto& result : answer->results()) {
     if (result.status().code() != 0 && result.status().code() != tolerated) {
+      ++failures;
       const ExitCode code = context.Fail(ItemError(result.status()));
       exit_code = exit_code == ExitCode::kOk ? code : exit_code;
     } else if (!context.json()) {
       context.out << PlainText(describe(result)) << "\n";
     }
+  }
+  if (failures > 0 && failures == answer->results_size()) {
+    return exit_code;  // nothing was committed
   }
   const ExitCode propagated = context.ReportPropagation(answer->header());
   return exit_code == ExitCode::kOk ? propagated : exit_code;

@@ -34,6 +34,8 @@ class TimelineTest(unittest.TestCase):
         commit = steps.index("committed")
         self.assertGreaterEqual(len({step for step in steps[:commit] if step.startswith("synced by voter")}), 2)
         self.assertLessEqual({"confirmed by broker 7", "confirmed by broker 8"}, set(steps[commit:]))
+        refused = self.quorum.try_ctl("topic", "create", "orders", "--wait", "applied", "--timeline")
+        self.assertEqual((refused.returncode, refused.stdout), (4, ""))
         self.assertNotIn(" ms ", self.quorum.ctl_text("entry", "put", "key", "value"))
 
     def test_the_leader_logs_a_slow_write_that_a_follower_forwarded(self):
