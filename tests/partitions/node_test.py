@@ -192,7 +192,7 @@ class NodeTest(Scenario):
         self.assertEqual(write(old).returncode, 0)
         self.quorum.ctl("broker", "drain", str(a.replica_id))
         self.until(lambda: b.owned("counters"))
-        self.assertIn("has no leader in epoch", write(old).stderr)
+        self.assertIn("is no longer led in epoch", write(old).stderr)
         self.assertEqual(write(b.ask("guard")).returncode, 0)
 
     def test_one_address_is_enough(self):

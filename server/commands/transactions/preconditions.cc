@@ -137,9 +137,10 @@ absl::Status Check(const MetadataImage& image, const v1::Precondition::Partition
       partition->leader_epoch == leader.leader_epoch()) {
     return absl::OkStatus();
   }
-  return MakeError(ErrorReason::LOCK_NOT_HELD,
-                   fmt::format("partition {} of topic {} has no leader in epoch {}; stop serving it",
-                               leader.partition_index(), *id, leader.leader_epoch()));
+  return MakeError(
+      ErrorReason::LOCK_NOT_HELD,
+      fmt::format("partition {} of topic {} is no longer led in epoch {}; stop serving it",
+                  leader.partition_index(), *id, leader.leader_epoch()));
 }
 
 }  // namespace
