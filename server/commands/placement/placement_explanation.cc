@@ -62,6 +62,9 @@ std::string WhyNotPlaced(const Broker& broker, const BrokersImage& brokers,
         "of a partition",
         placement.unfenced_count, placement.replication_factor);
   }
+  if (brokers.IsStalled(broker.id)) {
+    return "stalled: used only if there are too few other brokers";
+  }
   return fmt::format(
       "not reached by striping: {} partitions of {} replicas, striped over {} unfenced brokers",
       placement.partition_count, placement.replication_factor, placement.unfenced_count);

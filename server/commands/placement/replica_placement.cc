@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 
 #include "server/base/check.h"
@@ -73,19 +74,30 @@ struct Rack {
   }
 };
 
+bool HasResponsiveBroker(const BrokersImage& brokers) {
+  for (const auto& [id, broker] : brokers.brokers) {
+    if (MayGetReplicas(*broker, brokers) && !broker->is_fenced && !brokers.IsStalled(id)) {
+      return true;
+    }
+  }
+  return false;
+}
+
 // Places the partitions of one topic, one after the other.
 class Placer {
  public:
   Placer(const BrokersImage& brokers, Random& random) : random_(random) {
     std::map<std::string, Rack> by_name;  // brokers without a rack share the one named ""
+    const bool avoids_stalled = HasResponsiveBroker(brokers);
     for (const auto& [id, broker] : brokers.brokers) {
       if (!MayGetReplicas(*broker, brokers)) {
         continue;
       }
       Rack& rack = by_name[broker->rack];
-      (broker->is_fenced ? rack.fenced : rack.unfenced).Add(id);
+      const bool is_reserve = broker->is_fenced || (avoids_stalled && brokers.IsStalled(id));
+      (is_reserve ? rack.fenced : rack.unfenced).Add(id);
       ++broker_count_;
-      if (!broker->is_fenced) {
+      if (!is_reserve) {
         unfenced_.push_back(id);
       }
     }
@@ -197,7 +209,9 @@ void SpreadLeaders(const PartitionList& before, const BrokersImage& brokers,
     ++led[next->partition.replicas.front()];
   }
   for (BrokerList& replicas : partitions) {
-    const auto rank = [&](BrokerId id) { return std::pair(!brokers.IsActive(id), led[id]); };
+    const auto rank = [&](BrokerId id) {
+      return std::tuple(!brokers.IsActive(id), brokers.IsStalled(id), led[id]);
+    };
     std::iter_swap(replicas.begin(),
                    std::min_element(replicas.begin(), replicas.end(),
                                     [&](BrokerId a, BrokerId b) { return rank(a) < rank(b); }));

@@ -26,6 +26,7 @@ bool MayGetReplicas(const Broker& broker, const BrokersImage& brokers);
 // random starts, as Kafka's StripedReplicaPlacer, or from where the topic's partitions left off:
 // leaders and replicas are spread evenly, the leader is always unfenced, fenced brokers are taken
 // only where unfenced ones run out, and no broker holds two replicas of a partition.
+// Stalled brokers count as fenced, unless all unfenced ones are stalled.
 // INVALID_REPLICATION_FACTOR if it can't be done.
 absl::StatusOr<std::vector<BrokerList>> PlaceReplicas(const PlacementSpec& spec,
                                                       const BrokersImage& brokers, Random& random);

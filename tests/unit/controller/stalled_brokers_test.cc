@@ -1,8 +1,10 @@
 // Brokers that are alive, but have stopped their heartbeats or apply no more metadata.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <map>
+#include <string>
 #include <vector>
 
 #include "tests/unit/controller/controller_fixture.h"
@@ -87,6 +89,25 @@ TEST_F(StalledBrokersTest, ARejectingBrokerIsNeitherElectedNorWaitedFor) {
   EXPECT_EQ(Leader(), 3);
   EXPECT_TRUE(IsFenced(1));
   EXPECT_FALSE(IsFenced(2));
+}
+
+TEST_F(StalledBrokersTest, ARejectingBrokerGetsNewReplicasOnlyWhereOthersRunOut) {
+  Reject(2);
+  Pass(1);
+  for (const int32_t factor : {1, 2, 3}) {
+    v1::CreateTopicsRequest request;
+    v1::NewTopic& topic = *request.add_topics();
+    topic.set_name("copies-" + std::to_string(factor));
+    topic.set_partition_count(6);
+    topic.set_replication_factor(factor);
+    Submit(request);
+    CommitAll();
+    for (int32_t index = 0; index < 6; ++index) {
+      const Partition partition = *committed->topics().Find(topic.name())->partitions.Find(index);
+      EXPECT_NE(partition.replicas.front(), BrokerId(2));
+      EXPECT_EQ(std::ranges::contains(partition.replicas, BrokerId(2)), factor == 3);
+    }
+  }
 }
 
 TEST_F(StalledBrokersTest, AShutdownWaitsOneSessionForABrokerWithoutProgress) {
