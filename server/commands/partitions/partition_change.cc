@@ -157,12 +157,19 @@ class PartitionChangeBuilder {
            Contains(next_.isr.empty() ? next_.elr : next_.isr, id);
   }
 
-  // The first of the election's order that may lead and is drained or not, as asked.
-  BrokerId FindLeader(bool drained) const {
-    const auto may_lead = [&](BrokerId id) {
-      const bool is_stalled = id != current_.leader && active_.image.brokers().IsStalled(id);
-      return MayLead(id) && (active_.IsDrained(id) || is_stalled) == drained;
-    };
+  // A drained broker still serves. A stalled one would not learn that it leads.
+  enum class Fitness : uint8_t { kReady, kDrained, kStalled };
+
+  Fitness FitnessOf(BrokerId id) const {
+    if (id != current_.leader && active_.image.brokers().IsStalled(id)) {
+      return Fitness::kStalled;
+    }
+    return active_.IsDrained(id) ? Fitness::kDrained : Fitness::kReady;
+  }
+
+  // Returns the first replica in the election's order that may lead and has this fitness.
+  BrokerId FindLeader(Fitness fitness) const {
+    const auto may_lead = [&](BrokerId id) { return MayLead(id) && FitnessOf(id) == fitness; };
     if (election_ == Election::kPreferred && may_lead(next_.replicas.front())) {
       return next_.replicas.front();
     }
@@ -174,8 +181,8 @@ class PartitionChangeBuilder {
   }
 
   Elected ChooseLeader() const {
-    for (const bool drained : {false, true}) {
-      if (const BrokerId leader = FindLeader(drained); leader != kNoLeader) {
+    for (const Fitness fitness : {Fitness::kReady, Fitness::kDrained, Fitness::kStalled}) {
+      if (const BrokerId leader = FindLeader(fitness); leader != kNoLeader) {
         return {leader};
       }
     }

@@ -110,6 +110,19 @@ TEST_F(StalledBrokersTest, ARejectingBrokerGetsNewReplicasOnlyWhereOthersRunOut)
   }
 }
 
+TEST_F(StalledBrokersTest, ADrainedBrokerIsElectedBeforeARejectingOne) {
+  CreateTopic({1, 2, 3});
+  v1::DrainBrokerRequest drain;
+  drain.set_broker_id(3);
+  Submit(drain);
+  CommitAll();
+  ASSERT_TRUE(committed->brokers().Find(BrokerId(3))->is_drained);
+  Reject(2);
+  leaving = 1;
+  Pass(2);
+  EXPECT_EQ(Leader(), 3);
+}
+
 TEST_F(StalledBrokersTest, AShutdownWaitsOneSessionForABrokerWithoutProgress) {
   CreateTopic({1, 2});
   Pass(1);
