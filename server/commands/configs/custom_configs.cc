@@ -1,8 +1,28 @@
 #include "server/commands/configs/custom_configs.h"
 
+#include <string>
+
 #include "server/metadata/common/request_checks.h"
 
 namespace kvorum {
+namespace {
+
+// Whether any broker, or the default of all brokers, stores `name` as a secret.
+bool AnyBrokerHoldsSecret(const ConfigsImage& image, std::string_view name) {
+  constexpr auto kBroker = v1::CONFIG_RESOURCE_TYPE_BROKER;
+  auto next = image.configs.lower_bound(ConfigKey{.type = kBroker, .resource = {}, .name = {}});
+  while (next != image.configs.end() && next->key.type == kBroker) {
+    const std::string_view broker = next->key.resource;
+    if (image.HoldsSecret({.type = kBroker, .resource = broker, .name = name})) {
+      return true;
+    }
+    const std::string successor = std::string(broker) + '\0';
+    next = image.configs.lower_bound(ConfigKey{.type = kBroker, .resource = successor, .name = {}});
+  }
+  return false;
+}
+
+}  // namespace
 
 std::optional<ConfigKeyInfo> FindCustomConfigKey(const MetadataImage& image,
                                                  const ConfigKey& config) {
@@ -14,9 +34,10 @@ std::optional<ConfigKeyInfo> FindCustomConfigKey(const MetadataImage& image,
       (!is_broker && config.type != v1::CONFIG_RESOURCE_TYPE_TOPIC)) {
     return std::nullopt;
   }
-  // Earlier releases stored such a name as a secret. An override of a secret default is one too.
-  const bool is_stored = image.configs().Find(config) != nullptr;
-  if (image.configs().HoldsSecret(is_stored ? config : ConfigKey{config.type, {}, config.name})) {
+  // Earlier releases stored such a name as a secret. It is then one for every other broker too.
+  const ConfigsImage& configs = image.configs();
+  if (configs.Find(config) != nullptr ? configs.HoldsSecret(config)
+                                      : is_broker && AnyBrokerHoldsSecret(configs, config.name)) {
     return std::nullopt;
   }
   return ConfigKeyInfo{.name = config.name,

@@ -13,7 +13,7 @@ namespace kvorum {
 inline constexpr std::string_view kCustomConfigPrefix = "custom.";
 
 // Returns the description of a custom config, which borrows `config.name`. Returns nullopt for
-// other names, in a Kafka cluster, and if the config is stored as a secret.
+// other names, in a Kafka cluster, and if a broker stores that name as a secret.
 std::optional<ConfigKeyInfo> FindCustomConfigKey(const MetadataImage& image,
                                                  const ConfigKey& config);
 

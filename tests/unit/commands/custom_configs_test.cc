@@ -104,5 +104,20 @@ TEST_F(CustomConfigsTest, AStoredSecretStaysSecret) {
   }
 }
 
+TEST_F(CustomConfigsTest, OneBrokersSecretNameIsSecretForAllBrokers) {
+  world_.AddBrokers({2, 11});
+  ASSERT_THAT(Set({kBroker, "1", "custom.plain"}, "x"), ItemIsOk());
+  v1::MetadataRecord record;
+  record.mutable_config()->set_resource_type(kBroker);
+  record.mutable_config()->set_resource_name("11");
+  record.mutable_config()->set_name("custom.token");
+  record.mutable_config()->set_secret("old");
+  world_.Apply({record});
+  for (const char* broker : {"2", ""}) {
+    ASSERT_THAT(Set({kBroker, broker, "custom.token"}, "new"), ItemIsOk());
+    EXPECT_EQ(Described({kBroker, broker, "custom.token"}, /*by_name=*/true), "hidden");
+  }
+}
+
 }  // namespace
 }  // namespace kvorum
