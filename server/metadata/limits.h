@@ -12,6 +12,7 @@ struct MetadataLimits {
   size_t max_topics = 2'000'000;
   size_t max_partitions = 10'000'000;
   size_t max_configs = 1'000'000;       // values that are set
+  int64_t max_config_bytes = int64_t{128} << 20;  // of names and values
   size_t max_quota_entities = 100'000;  // that have limits
   size_t max_acls = 100'000;
   size_t max_blocks = 10'000;  // their DENY ACLs may exceed max_acls

@@ -8,6 +8,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/commands/configs/config_sizes.h"
 #include "server/commands/configs/custom_configs.h"
 #include "server/commands/configs/kafka_config_rules.h"
 #include "server/commands/configs/minimum_isr.h"
@@ -222,6 +223,7 @@ absl::Status ResourcePlan::DeleteOthers() {
 absl::StatusOr<std::vector<v1::MetadataRecord>> ResourcePlan::Finish() {
   KVORUM_RETURN_IF_ERROR(is_kafka_ ? CheckKafkaConfigsAgree(planned_, context_.policy)
                                    : CheckConfigsAgree(planned_));
+  KVORUM_RETURN_IF_ERROR(CheckConfigSizes(context_, resource_, records_));
   if (resource_.type() == v1::CONFIG_RESOURCE_TYPE_BROKER &&
       context_.policy.check_own_configs != nullptr) {
     ConfigsImage after = image_.configs();

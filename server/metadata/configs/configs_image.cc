@@ -49,11 +49,13 @@ void ConfigsImage::Replay(const v1::ConfigRecord& record, Offset offset,
                "offset {}: no such topic: {}", offset, TextOf(record));
   if (const auto* current = configs.Find(KeyOf(record))) {
     state_hash -= HashOf(**current);
+    bytes -= BytesOf(**current);
   }
   auto shared = std::make_shared<const v1::ConfigRecord>(record);
   const ConfigKey key = KeyOf(*shared);
   configs.Insert(key, std::move(shared));
   state_hash += HashOf(record);
+  bytes += BytesOf(record);
 }
 
 void ConfigsImage::Replay(const v1::RemoveConfigRecord& record, Offset offset) {
@@ -61,6 +63,7 @@ void ConfigsImage::Replay(const v1::RemoveConfigRecord& record, Offset offset) {
   KVORUM_CHECK(current != nullptr, "offset {}: no such config: {}", offset,
                record.ShortDebugString());
   state_hash -= HashOf(**current);
+  bytes -= BytesOf(**current);
   configs.Erase(KeyOf(record));
 }
 
@@ -76,6 +79,7 @@ void ConfigsImage::ForgetTopic(const v1::RemoveTopicRecord& record, Offset offse
     // Held here: the key that is erased views it.
     const std::shared_ptr<const v1::ConfigRecord> config = at->value;
     state_hash -= HashOf(*config);
+    bytes -= BytesOf(*config);
     configs.Erase(KeyOf(*config));
   }
 }

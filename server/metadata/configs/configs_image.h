@@ -24,11 +24,18 @@ struct ConfigKey {
   friend constexpr auto operator<=>(const ConfigKey&, const ConfigKey&) = default;
 };
 
+// The size of a config's name and value.
+inline int64_t BytesOf(const v1::ConfigRecord& config) {
+  return static_cast<int64_t>(config.name().size() + config.value().size() +
+                              config.secret().size());
+}
+
 // All configs that are set.
 struct ConfigsImage {
   // The key views the record's own texts, which live as long as the node.
   PersistentMap<ConfigKey, std::shared_ptr<const v1::ConfigRecord>> configs;
   uint64_t state_hash = 0;
+  int64_t bytes = 0;  // the sum of BytesOf()
 
   // What is set, or nullptr.
   const std::string* Find(const ConfigKey& key) const {

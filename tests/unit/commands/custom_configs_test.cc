@@ -87,6 +87,35 @@ TEST_F(CustomConfigsTest, RefusesOtherNamesAndControlCharacters) {
   EXPECT_THAT(Set({v1::CONFIG_RESOURCE_TYPE_GROUP, "g", "custom.a"}, "x"), is_invalid);
 }
 
+TEST_F(CustomConfigsTest, OneResourceHasALimitedNumberOfValuesAndBytes) {
+  const auto count_accepted = [&](ConfigKey key, const std::string& value) {
+    int count = 0;
+    for (; count < 2'000; ++count) {
+      const std::string name = "custom." + std::to_string(count);
+      key.name = name;
+      if (!testing::Value(Set(key, value), ItemIsOk())) {
+        EXPECT_THAT(Set(key, value), ItemHasReason(ErrorReason::LIMIT_EXCEEDED));
+        break;
+      }
+    }
+    return count;
+  };
+  EXPECT_EQ(count_accepted({kTopic, "orders", ""}, std::string(32'000, 'x')), 32);
+  EXPECT_EQ(count_accepted({kBroker, "1", ""}, "x"), 1'000);
+  EXPECT_THAT(Set({kBroker, "1", "custom.0"}, "changed"), ItemIsOk());
+}
+
+TEST_F(CustomConfigsTest, TheClustersBytesAreLimitedAndDeletionsFreeThem) {
+  ASSERT_THAT(Set({kTopic, "orders", "custom.a"}, std::string(200, 'x')), ItemIsOk());
+  world_.limits().max_config_bytes = 100;
+  EXPECT_THAT(Set({kTopic, "orders", "custom.a"}, std::string(150, 'x')), ItemIsOk());
+  EXPECT_THAT(Set({kBroker, "1", "custom.a"}, "x"), ItemHasReason(ErrorReason::LIMIT_EXCEEDED));
+  v1::DeleteTopicsRequest deletion;
+  deletion.add_topics()->set_name("orders");
+  ASSERT_TRUE(world_.Run(deletion).ok());
+  EXPECT_THAT(Set({kBroker, "1", "custom.a"}, std::string(92, 'x')), ItemIsOk());
+}
+
 TEST_F(CustomConfigsTest, AStoredSecretStaysSecret) {
   v1::MetadataRecord record;
   record.mutable_config()->set_resource_type(kBroker);
