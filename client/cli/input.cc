@@ -50,7 +50,7 @@ Reading<std::string> ReadFirstLine(const std::string& path) {
 
 std::string WithoutUnit(std::string_view name, const std::string& value) {
   const bool is_time = name.ends_with(".ms");
-  if (!is_time && name.find("byte") == std::string_view::npos) {
+  if (name.starts_with("custom.") || (!is_time && name.find("byte") == std::string_view::npos)) {
     return value;
   }
   const Reading<int64_t> amount =

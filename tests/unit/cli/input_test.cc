@@ -154,6 +154,7 @@ TEST(WithoutUnitTest, ConfigsAndQuotasMayHaveUnits) {
   EXPECT_EQ(WithoutUnit("retention.bytes", "-1"), "-1");
   EXPECT_EQ(WithoutUnit("segment.bytes", "1GB"), "1GB") << "the controller refuses it";
   EXPECT_EQ(WithoutUnit("cleanup.policy", "7d"), "7d");
+  EXPECT_EQ(WithoutUnit("custom.flush.ms", "7d"), "7d");
 }
 
 TEST(ParseIdsTest, ReadsDecimalNumbersFromZero) {
