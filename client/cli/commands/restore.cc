@@ -33,6 +33,7 @@ const char* NextStepText(const v1::BackupSummary& summary, const RestoreArgs& ar
            "__cluster_metadata-0 aside, and run `kvorumctl cluster resume --brokers-stopped`.\n";
   }
   return args.trusts_backup ? "Brokers can become active as soon as they have registered.\n"
+                              "The backup's leaders lead again, and can truncate newer messages.\n"
                             : "Brokers stay fenced until `kvorumctl cluster resume`.\n"
                               "Tenants that have credentials do not serve until then either.\n";
 }
@@ -204,7 +205,8 @@ void AddRestoreCommands(CLI::App& app, CommandContext& context) {
                    "Restore this backup with its cluster id, or - for standard input")
       ->excludes(init->get_option("--cluster-id"));
   init->add_flag("--trust-backup", args->trusts_backup,
-                 "Let brokers and tenants serve after --from-backup without `cluster resume`");
+                 "Let brokers and tenants serve after --from-backup without `cluster resume`. "
+                 "The backup's leaders lead again, and can truncate newer messages");
   init->add_flag("--take-over", args->takes_over,
                  "Serve the running Kafka brokers of the KRaft cluster that --from-backup holds")
       ->needs(init->get_option("--from-backup"))
