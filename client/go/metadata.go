@@ -47,6 +47,9 @@ type Topic struct {
 	ID          uuid.UUID // is never reused, unlike the name
 	IsExclusive bool
 	Partitions  map[int32]Partition
+
+	// recordedMinISR is from the TopicRecord. A leader of release 0.7 does not copy it into the config.
+	recordedMinISR int32
 }
 
 // Partition is the state of one partition. Its lists contain broker ids.
@@ -100,6 +103,9 @@ func (m *Metadata) MinISR(topic string, partition int32) int {
 		text = m.Configs[brokerResource("")][name]
 	}
 	minimum, _ := strconv.Atoi(strings.TrimSpace(text)) // the controller has validated it
+	if recorded := int(m.Topics[topic].recordedMinISR); !isSet && recorded > 1 {
+		minimum = recorded
+	}
 	return max(1, min(minimum, len(m.Topics[topic].Partitions[partition].Replicas)))
 }
 

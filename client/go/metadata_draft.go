@@ -90,7 +90,8 @@ func (d *draft) apply(record *v1.MetadataRecord) error {
 		delete(edit(d, &d.Brokers), record.UnregisterBroker.BrokerId)
 	case *v1.MetadataRecord_Topic:
 		id := toUUID(record.Topic.TopicId)
-		edit(d, &d.Topics)[record.Topic.Name] = Topic{ID: id, IsExclusive: record.Topic.Exclusive}
+		edit(d, &d.Topics)[record.Topic.Name] = Topic{
+			ID: id, IsExclusive: record.Topic.Exclusive, recordedMinISR: record.Topic.MinInsyncReplicas}
 		edit(d, &d.topicNames)[id] = record.Topic.Name
 	case *v1.MetadataRecord_RemoveTopic:
 		d.removeTopic(record.RemoveTopic.TopicId, record.RemoveTopic.Name)

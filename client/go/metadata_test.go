@@ -74,6 +74,17 @@ func TestTheMinimumISRIsTheTopicsOrTheDefaultAndAtMostTheReplicaCount(t *testing
 	}
 }
 
+func TestAMinimumInTheTopicRecordAppliesUntilThereIsAConfig(t *testing.T) {
+	metadata := applied(t, &Metadata{},
+		&v1.MetadataRecord{Record: &v1.MetadataRecord_Topic{Topic: &v1.TopicRecord{TopicId: ordersID, Name: "orders", MinInsyncReplicas: 2}}},
+		&v1.MetadataRecord{Record: &v1.MetadataRecord_Partition{Partition: &v1.PartitionRecord{
+			TopicId: ordersID, Replicas: []int32{1, 2, 3}, Isr: []int32{1, 2}, Leader: 1}}})
+	configured := applied(t, metadata, minimumRecord(topicResource("orders"), "1"))
+	if metadata.MinISR("orders", 0) != 2 || configured.MinISR("orders", 0) != 1 {
+		t.Error(metadata.MinISR("orders", 0), configured.MinISR("orders", 0))
+	}
+}
+
 func TestAProposedMemberIsRequiredUntilItIsRefusedOrThePartitionChanges(t *testing.T) {
 	keeper, metadata := newISRKeeper(1, nil), withOrders(t)
 	lead := keeper.update(t.Context(), metadata, 10)[0]
