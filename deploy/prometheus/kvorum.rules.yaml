@@ -214,7 +214,7 @@ groups:
           runbook: docs/operations/troubleshooting.md#kvorumtenantcaends
           summary: "{{ $labels.job }}: a client CA of tenant {{ $labels.tenant }} expires within a week"
           description: >-
-            Its clients are refused from then on. `kvorumctl tenant describe {{ $labels.tenant }}` lists the CAs.
+            Its clients are refused from then on. Add the next CA to the tenant before that.
 
       - alert: KvorumTenantImportUnfinished
         expr: kvorum_health_problems{kind="tenant_importing"} > 0
