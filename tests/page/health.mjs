@@ -22,7 +22,7 @@ export function testDrainedBroker(programs, {show, sees, follow, inspectBothWidt
       await follow('#tabs', 'Brokers');
       await sees('#brokers tbody', /\n2\s+drained stopped\s/);
       await inspectBothWidths('drained');
-      await cluster.ctl('topic', 'delete', 'orders', '--yes');
+      await cluster.ctl('topic', 'delete', 'orders');
       await sees('#counts', /0\s+Unavailable brokers/);
       await sees('#brokers tbody', /^1\s+drained stopped\s/);
     } finally {
