@@ -14,7 +14,7 @@
 #include "server/commands/features/level_raise.h"
 #include "server/commands/voters/kraft_voters.h"
 #include "server/controller/balance_driver.h"
-#include "server/controller/tenants/tenant_duty.h"
+#include "server/controller/tenant_duty.h"
 #include "server/metadata/image_writer.h"
 #include "server/metadata/metadata_level.h"
 

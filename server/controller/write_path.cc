@@ -14,7 +14,7 @@
 #include "server/commands/tenants/tenant_credentials.h"
 #include "server/controller/active_controller.h"
 #include "server/controller/stored_reply.h"
-#include "server/controller/tenants/tenant_duty.h"
+#include "server/controller/tenant_duty.h"
 #include "server/controller/write_reason.h"
 #include "server/metadata/common/request_checks.h"
 #include "server/metadata/metadata_level.h"

@@ -4,7 +4,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
-#include "server/controller/tenants/tenant_duty.h"
+#include "server/controller/tenant_duty.h"
 
 namespace kvorum {
 

@@ -7,7 +7,7 @@
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/commands/tenants/tenant_ports.h"
-#include "server/controller/tenants/tenant_duty.h"
+#include "server/controller/tenant_duty.h"
 #include "server/node/write_weight.h"
 
 namespace kvorum {

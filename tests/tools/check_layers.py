@@ -143,7 +143,6 @@ ENTRY_POINTS = ["server/main.cc", "server/aligned_alloc.cc", "server/allocator_o
 # A subfolder without a row shares that of its parent, but is a separate node in the search for cycles. These includes
 # of one folder by another still close a cycle. Remove them, and add none.
 KNOWN_CYCLES = {
-    ("server/controller/tenants", "server/controller"),
     ("client/cli", "client/cli/commands"),
     ("client/cli", "client/cli/shell"),
     ("client/cli/import", "client/cli/commands"),

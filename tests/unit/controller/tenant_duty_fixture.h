@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "server/controller/tenants/tenant_duty.h"
+#include "server/controller/tenant_duty.h"
 #include "tests/unit/controller/controller_fixture.h"
 
 namespace kvorum::controller {

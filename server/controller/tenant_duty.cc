@@ -1,4 +1,4 @@
-#include "server/controller/tenants/tenant_duty.h"
+#include "server/controller/tenant_duty.h"
 
 #include <algorithm>
 #include <utility>
