@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "server/admin/inventory.h"
 #include "server/admin/json_object.h"
 #include "server/admin/row_status.h"
@@ -16,31 +18,25 @@ namespace kvorum {
 // Finds a substring in linear time, ignoring ASCII case.
 class NameSearch {
  public:
-  explicit NameSearch(std::string_view text) : text_(Lower(text)) {}
+  explicit NameSearch(std::string_view text)
+      : text_(absl::AsciiStrToLower({text.data(), text.size()})) {}
 
   bool Matches(std::string_view name) const {
     if (text_.empty()) {
       return true;
     }
-    const std::string lower = Lower(name);
+    const std::string lower = absl::AsciiStrToLower({name.data(), name.size()});
     return ::memmem(lower.data(), lower.size(), text_.data(), text_.size()) != nullptr;
   }
 
   // Returns true if the text is one of the labels. A part of a label does not match, because a
   // search for the name "health" would then find every healthy row.
   bool Matches(const StatusLabels& labels) const {
-    return std::ranges::any_of(labels, [&](const auto& each) { return Lower(each.text) == text_; });
+    return std::ranges::any_of(
+        labels, [&](const auto& each) { return absl::EqualsIgnoreCase(each.text, text_); });
   }
 
  private:
-  static std::string Lower(std::string_view text) {
-    std::string lower(text);
-    for (char& c : lower) {
-      c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-    }
-    return lower;
-  }
-
   const std::string text_;
 };
 
