@@ -7,7 +7,7 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-from harness import Process, Quorum, wait_for
+from harness import Process, Quorum, try_run, wait_for
 
 TOPIC = "orders"
 
@@ -61,7 +61,11 @@ class MessageCluster:
                    "--config=min.insync.replicas=2", "--wait=applied")
 
     def __str__(self) -> str:
-        return "".join(f"\nbroker {broker.id}:\n{broker.process}" for broker in self.brokers.values())
+        logs = "".join(f"\nbroker {broker.id}, exit code {broker.process.popen.poll()}:\n{broker.process}"
+                       for broker in self.brokers.values())
+        reports = [try_run(self.quorum.bin_dir / "kvorumctl", "--endpoints", self.quorum.endpoints, *words)
+                   for words in (["broker", "list"], ["topic", "get", TOPIC])]
+        return logs + "".join(f"\n{report.stdout}{report.stderr}" for report in reports)
 
     def partitions(self) -> list[Any]:
         return list(self.quorum.ctl("topic", "get", TOPIC)["partitions"])
