@@ -236,14 +236,18 @@ class ChangeRules {
 
   bool IsActive(int32_t id) const { return id != cause_.leaving && cause_.active.contains(id); }
 
-  // Returns the active brokers in `ids`. Drained and stalled brokers are included only if no other
-  // is active. The current leader does not count as stalled.
+  // Returns the active brokers in `ids`. Drained brokers are included only if no ready one is
+  // active, and stalled ones only if no other is. The current leader does not count as stalled.
   Ids MayLead(const Ids& ids) const {
     const Ids active = Those(ids, [this](int32_t id) { return IsActive(id); });
-    const Ids wanted = Those(active, [this](int32_t id) {
-      return !cause_.drained.contains(id) && (id == before_.leader || !cause_.stalled.contains(id));
+    const Ids current = Those(active, [this](int32_t id) {
+      return id == before_.leader || !cause_.stalled.contains(id);
     });
-    return wanted.empty() ? active : wanted;
+    const Ids ready = Those(current, [this](int32_t id) { return !cause_.drained.contains(id); });
+    if (!ready.empty()) {
+      return ready;
+    }
+    return current.empty() ? active : current;
   }
 
   const ReferencePartition& before_;
