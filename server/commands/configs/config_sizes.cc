@@ -7,17 +7,22 @@
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/commands/configs/config_conflicts.h"
+#include "server/commands/configs/custom_configs.h"
 
 namespace kvorum {
 namespace {
 
 struct Size {
-  int64_t count = 0;
   int64_t bytes = 0;
+  int64_t custom_count = 0;
+  int64_t custom_bytes = 0;
 
   void Add(const v1::ConfigRecord& config, int64_t times) {
-    count += times;
     bytes += times * BytesOf(config);
+    if (config.name().starts_with(kCustomConfigPrefix) && !config.has_secret()) {
+      custom_count += times;
+      custom_bytes += times * BytesOf(config);
+    }
   }
 };
 
@@ -52,10 +57,11 @@ absl::Status CheckConfigSizes(const CommandContext& context, const v1::ConfigRes
   for (const v1::ConfigRecord* stored : StoredConfigsOf(image, resource)) {
     current.Add(*stored, 1);
   }
-  KVORUM_RETURN_IF_ERROR(
-      CheckGrowth("configs on this resource", current.count, growth.count, kMaxConfigsPerResource));
-  KVORUM_RETURN_IF_ERROR(CheckGrowth("bytes of configs on this resource", current.bytes,
-                                     growth.bytes, kMaxConfigBytesPerResource));
+  KVORUM_RETURN_IF_ERROR(CheckGrowth("custom configs on this resource", current.custom_count,
+                                     growth.custom_count, kMaxCustomConfigs));
+  KVORUM_RETURN_IF_ERROR(CheckGrowth("bytes of custom configs on this resource",
+                                     current.custom_bytes, growth.custom_bytes,
+                                     kMaxCustomConfigBytes));
   return CheckGrowth("bytes of configs in the cluster", image.bytes, growth.bytes,
                      context.limits.max_config_bytes);
 }

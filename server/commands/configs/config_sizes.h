@@ -8,9 +8,9 @@
 
 namespace kvorum {
 
-// The description of one resource must fit into a gRPC message of 4 MiB.
-inline constexpr int64_t kMaxConfigsPerResource = 1'000;
-inline constexpr int64_t kMaxConfigBytesPerResource = int64_t{1} << 20;
+// These apply to each resource, whose description must fit into a gRPC message of 4 MiB.
+inline constexpr int64_t kMaxCustomConfigs = 1'000;
+inline constexpr int64_t kMaxCustomConfigBytes = int64_t{1} << 20;
 
 // Returns LIMIT_EXCEEDED if `records`, which change the configs of `resource`, grow them or the
 // configs of the cluster beyond a limit. The request's other resources are not counted, so the
