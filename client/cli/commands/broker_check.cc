@@ -204,12 +204,23 @@ class BrokerCheckRun {
     if (!report.ok() || IsDecided(*report) || HasExited()) {
       return report;
     }
-    v1::TransferLeadershipRequest transfer;
-    transfer.set_node_id(written->header().leader_id() == 1 ? 2 : 1);
-    context_.client->TransferLeadership(transfer);  // if it fails, the point is not exercised
+    MoveLeadership();
     return AskUntil(CheckBrokerRequest::NOTICE_STOPPING, kStopLimit, [this](const auto& seen) {
       return HasExited() || IsDecided(seen) || HasPassed(seen, "repeats-rejection");
     });
+  }
+
+  // A fault or another check can interrupt a transfer. If all fail, the point is not exercised.
+  void MoveLeadership() const {
+    constexpr int kAttempts = 5;
+    for (int attempt = 0; attempt < kAttempts; ++attempt) {
+      const auto quorum = context_.client->DescribeQuorum({});
+      v1::TransferLeadershipRequest transfer;
+      transfer.set_node_id(quorum.ok() && quorum->header().leader_id() == 1 ? 2 : 1);
+      if (quorum.ok() && context_.client->TransferLeadership(transfer).ok()) {
+        return;
+      }
+    }
   }
 
   Report AwaitWithoutFaults(const std::function<bool(const CheckBrokerResponse&)>& is_enough) {
