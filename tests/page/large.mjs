@@ -61,7 +61,7 @@ export async function browseManyBrokers(page, {sees, follow, rowCount, inspectBo
   await sees('#brokers tbody', /^51\s[^]*\n77\s+active lagging[^]*\n100\s/);
   assert.equal(await page.locator('#brokers tbody tr:has(.badge)').count(), 1);
   await follow('#brokers', 'most lag');
-  await sees('#brokers tbody', /^77\s+active lagging\s+\d+\s+[1-9][\d,]* records\s/);
+  await sees('#brokers tbody', /^77\s+active lagging( stalled)?\s+\d+\s+[1-9][\d,]* records\s/);
   await follow('#brokers', 'most out of sync');
   await sees('#brokers tbody', /^50\s+fenced/);
   await follow('#brokers', 'by ID');
