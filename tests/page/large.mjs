@@ -41,6 +41,7 @@ export async function browseManyTopics(page, {sees, follow, go, rowCount, inspec
   await sees('#topics tbody', /^z(_long)+\s[^\n]*1 offline[^\n]*$/);
   await inspectBothWidths('large-offline');
   await follow('.filters', 'under-replicated');
+  await sees('#topics tbody', /^audit[^\n]*under-replicated/);  // until then, the links have the old filter
   await follow('#topics', 'most partitions');
   await sees('#topics tbody', /^wide\s+500\s[^\n]*15 under-replicated\n[^\n]*under-replicated/);
   await sees('#topics', /Showing only the first 50 in this order/);
