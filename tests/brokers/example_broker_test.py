@@ -21,10 +21,6 @@ class ExampleBrokerTest(unittest.TestCase):
         self.quorum = self.enterContext(Quorum(BIN, size=1))
         self.cluster = MessageCluster(self.quorum, [PROGRAM, "serve"], partition_count=1)
 
-    def produce(self, *texts: str) -> None:
-        for text in texts:
-            wait_for(lambda: self.cluster.leader(0).call("POST", 0, "messages", text), self.cluster)
-
     def test_the_manual_prints_what_it_shows(self) -> None:
         page = (TOP / "docs/development/example-broker.md").read_text(encoding="utf-8")
         addresses = ",".join(broker.address for broker in self.cluster.brokers.values())
@@ -36,7 +32,7 @@ class ExampleBrokerTest(unittest.TestCase):
 
     def test_bad_requests_are_refused_and_change_nothing(self) -> None:
         texts = ["", 'two\n"lines" \\ \0 süd', "x" * 65536]
-        self.produce(*texts)
+        self.cluster.produce(*texts)
         leader = self.cluster.leader(0)
         stored = leader.read_all(0)
         self.assertEqual(list(dict.fromkeys(stored)), texts)  # a retry can store a message twice
@@ -55,7 +51,7 @@ class ExampleBrokerTest(unittest.TestCase):
         self.assertIn("give each broker its own directory", rival.stderr)
 
     def test_a_damaged_replica_is_not_elected_and_is_repaired(self) -> None:
-        self.produce("first", "second")
+        self.cluster.produce("first", "second")
         for broker in self.cluster.brokers.values():
             self.assertEqual(broker.process.stop(), 0, broker.process)
         damaged = self.cluster.brokers[3]  # the last leader
@@ -71,13 +67,11 @@ class ExampleBrokerTest(unittest.TestCase):
         behind = self.cluster.leader(0)
         self.quorum.ctl("backup", "save", self.quorum.folder / "backup")
         behind.process.stop()
-        self.produce("after the backup")
+        self.cluster.produce("after the backup")
         self.quorum.restore(self.quorum.folder / "backup")
         behind.start()
-        wait_for(lambda: sum(each["told_log_ends"] for each in self.quorum.ctl("broker", "list")["brokers"]) == 3,
-                 self.cluster)
-        self.quorum.ctl("cluster", "resume", "--trust-backup")
-        self.produce("after the restore")
+        self.cluster.resume()
+        self.cluster.produce("after the restore")
         self.assertEqual(self.cluster.read_from(behind), [["after the backup", "after the restore"]])
 
 

@@ -73,6 +73,16 @@ class MessageCluster:
     def leader(self, partition: int) -> MessageBroker:
         return wait_for(lambda: self.brokers.get(self.partitions()[partition]["leader"]), self)
 
+    def produce(self, *texts: str) -> None:
+        """Repeats each message until the leader of partition 0 has acknowledged it."""
+        for text in texts:
+            wait_for(lambda: self.leader(0).call("POST", 0, "messages", text), self)
+
+    def resume(self) -> None:
+        """Ends the pause after a restore, once all brokers have reported their log ends."""
+        wait_for(lambda: sum(each["told_log_ends"] for each in self.quorum.ctl("broker", "list")["brokers"]) == 3, self)
+        self.quorum.ctl("cluster", "resume", "--trust-backup")
+
     def await_full_isrs(self) -> None:
         wait_for(lambda: all(len(each["isr"]) == 3 for each in self.partitions()), self, interval=0.25)
 

@@ -22,13 +22,9 @@ class ClusterTest(unittest.TestCase):
         self.quorum = self.enterContext(Quorum(BIN, size=1))
         self.cluster = MessageCluster(self.quorum, COMMAND, partition_count=1)
 
-    def produce(self, *texts: str) -> None:
-        for text in texts:
-            wait_for(lambda: self.cluster.leader(0).call("POST", 0, "messages", text), self.cluster)
-
     def test_bad_requests_are_refused_and_change_nothing(self) -> None:
         texts = ["", '\ufefftwo\n"lines" \\ \0 süd', "007", "x" * 65536]
-        self.produce(*texts)
+        self.cluster.produce(*texts)
         leader = self.cluster.leader(0)
         self.assertEqual(leader.call("GET", 0, "groups/a"), {"offset": 0})
         self.assertEqual(leader.call("PUT", 0, "groups/a", '{"offset": 2}'), {"offset": 2})
@@ -59,17 +55,15 @@ class ClusterTest(unittest.TestCase):
         for broker in self.cluster.brokers.values():  # raises the leader epoch beyond that of the backup
             self.cluster.read_from(broker)
         behind.process.stop()
-        self.produce("after the backup")
+        self.cluster.produce("after the backup")
         self.quorum.restore(self.quorum.folder / "backup")
         behind.start()
-        wait_for(lambda: sum(each["told_log_ends"] for each in self.quorum.ctl("broker", "list")["brokers"]) == 3,
-                 self.cluster)
-        self.quorum.ctl("cluster", "resume", "--trust-backup")
-        self.produce("after the restore")
+        self.cluster.resume()
+        self.cluster.produce("after the restore")
         self.assertEqual(self.cluster.read_from(behind), [["after the backup", "after the restore"]])
 
     def test_a_deleted_topic_is_removed_from_the_disk(self) -> None:
-        self.produce("old")
+        self.cluster.produce("old")
         self.quorum.ctl("topic", "delete", TOPIC, "--wait=applied")
         for broker in self.cluster.brokers.values():
             self.assertEqual(broker.process.stop(), 0, broker.process)
