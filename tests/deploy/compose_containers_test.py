@@ -5,18 +5,15 @@ Usage: compose_containers_test.py BIN_DIR
 It needs root, Podman, and docker with its compose plugin (but no Docker engine), and exits with 77 without them. It
 replaces the images kvorum:latest and kvorum-example-broker:latest. It omits --build, which would compile Kvorum.
 """
-import contextlib
 import json
 import os
 import re
-import subprocess
 import sys
-import tempfile
 from pathlib import Path
 from typing import Any
 
 import containers
-from harness import enter_network, wait_for
+from harness import wait_for
 
 sys.path.insert(0, str(containers.ROOT / "tests/integration"))
 import typed_manual  # noqa: E402
@@ -83,28 +80,12 @@ def main() -> None:
     programs = Path(sys.argv[1]).resolve()
     containers.build_kvorum(programs, "docker.io/library/kvorum:latest")
     containers.build_example_broker()
-    enter_network()
-    with contextlib.ExitStack() as stack:
-        work = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kvorum-compose-")))
-        (work / "deploy").symlink_to(containers.ROOT / "deploy")
-        address = containers.serve_docker_api(work, stack)
-        plugins = os.environ.get("DOCKER_CONFIG", Path.home() / ".docker")
-        reader = Reader(str(work), f"{programs}:{os.environ['PATH']}")
-        reader.type_command(f"export DOCKER_HOST={address} DOCKER_CONFIG='{plugins}'"
-                            f" COMPOSE_PROJECT_NAME={PROJECT} COMPOSE_PROGRESS=quiet")
-        compose = ["docker", "--host", address, "compose", "-p", PROJECT]
-        stack.callback(subprocess.call, [*compose, "--progress", "quiet", "down", "--volumes", "--timeout", "0"])
-        containers.repeat(lambda: containers.check_health(PROJECT), stack)
-        stack.callback(containers.end_group, reader.bash.pid)
-        try:
-            follow_the_readme(reader)
-            kill_the_leaders(reader)
-            restart_without_the_last_leader(reader)
-            reader.type_command("docker compose down --volumes --timeout 0")
-            follow_the_manual_with_tls(reader)
-        except BaseException:
-            subprocess.call([*compose, "logs", "--tail", "12"])
-            raise
+    with containers.compose_shell(Reader, PROJECT, programs) as reader:
+        follow_the_readme(reader)
+        kill_the_leaders(reader)
+        restart_without_the_last_leader(reader)
+        reader.type_command("docker compose down --volumes --timeout 0")
+        follow_the_manual_with_tls(reader)
 
 
 if __name__ == "__main__":

@@ -6,16 +6,13 @@ It needs root, Podman, and docker with its compose plugin (but no Docker engine)
 replaces the image kvorum:latest.
 """
 
-import contextlib
 import json
 import os
 import subprocess
 import sys
-import tempfile
 from pathlib import Path
 
 import containers
-from harness import enter_network
 
 sys.path.insert(0, str(containers.ROOT / "tests/integration"))
 import typed_manual  # noqa: E402
@@ -46,26 +43,11 @@ def main():
     containers.build_kvorum(programs, "docker.io/library/kvorum:latest")
     image = containers.kafka_image()
     tools = subprocess.check_output([containers.ROOT / "deploy/kafka/fetch.sh"], text=True).strip()
-    enter_network()
-    with contextlib.ExitStack() as stack:
-        work = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kvorum-compose-")))
-        (work / "deploy").symlink_to(containers.ROOT / "deploy")
-        address = containers.serve_docker_api(work, stack)
-        plugins = os.environ.get("DOCKER_CONFIG", Path.home() / ".docker")
-        shell = typed_manual.Shell(str(work), f"{programs}:{tools}:{os.environ['PATH']}")
-        shell.type_command(f"export DOCKER_HOST={address} DOCKER_CONFIG='{plugins}' KAFKA_IMAGE={image}"
-                           f" COMPOSE_PROJECT_NAME={PROJECT} COMPOSE_PROGRESS=quiet")
+    with containers.compose_shell(typed_manual.Shell, PROJECT, programs, tools) as shell:
+        shell.type_command(f"export KAFKA_IMAGE={image}")
         # The shell reads commands from its standard input, which `docker compose run` would consume.
         shell.type_command('docker() { command docker "$@" </dev/null; }')
-        compose = ["docker", "--host", address, "compose", "-p", PROJECT]
-        stack.callback(subprocess.call, [*compose, "--progress", "quiet", "down", "--volumes", "--timeout", "0"])
-        containers.repeat(lambda: containers.check_health(PROJECT), stack)
-        stack.callback(containers.end_group, shell.bash.pid)
-        try:
-            try_out(shell)
-        except BaseException:
-            subprocess.call([*compose, "logs", "--tail", "12"])
-            raise
+        try_out(shell)
 
 
 if __name__ == "__main__":

@@ -8,12 +8,15 @@ import subprocess
 import sys
 import tempfile
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from harness import USER_ENVIRONMENT, wait_for
+from harness import USER_ENVIRONMENT, enter_network, wait_for
 
 ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests/integration"))
+from typed_manual import Shell  # noqa: E402
+
 SKIPPED = 77
 
 
@@ -97,3 +100,26 @@ def serve_docker_api(work: Path, stack: contextlib.ExitStack) -> str:
     stack.callback(engine.terminate)
     wait_for(socket.exists, "Podman listens")
     return f"unix://{socket}"
+
+
+@contextlib.contextmanager
+def compose_shell[S: Shell](shell_class: type[S], project: str, *program_folders: str | Path) -> Iterator[S]:
+    """Yields a shell in which `docker compose` runs `project` on Podman, and removes the project afterwards."""
+    enter_network()
+    with contextlib.ExitStack() as stack:
+        work = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kvorum-compose-")))
+        (work / "deploy").symlink_to(ROOT / "deploy")
+        address = serve_docker_api(work, stack)
+        plugins = os.environ.get("DOCKER_CONFIG", Path.home() / ".docker")
+        shell = shell_class(str(work), ":".join([*map(str, program_folders), os.environ["PATH"]]))
+        shell.type_command(f"export DOCKER_HOST={address} DOCKER_CONFIG='{plugins}'"
+                           f" COMPOSE_PROJECT_NAME={project} COMPOSE_PROGRESS=quiet")
+        compose = ["docker", "--host", address, "compose", "-p", project]
+        stack.callback(subprocess.call, [*compose, "--progress", "quiet", "down", "--volumes", "--timeout", "0"])
+        repeat(lambda: check_health(project), stack)
+        stack.callback(end_group, shell.bash.pid)
+        try:
+            yield shell
+        except BaseException:
+            subprocess.call([*compose, "logs", "--tail", "12"])
+            raise
