@@ -10,8 +10,11 @@ import (
 	v1 "kvorum.invalid/kvorum.git/client/go/kvorumv1"
 )
 
-// metadataLevel is the metadata.version whose records [Metadata.Apply] knows.
-const metadataLevel = 12
+// The levels of metadata.version whose records [Metadata.Apply] knows.
+const (
+	minMetadataLevel = 12
+	maxMetadataLevel = 13
+)
 
 // Metadata is a copy of the metadata at one position. It never changes, and shares its maps with
 // later copies, so do not modify anything in it. The zero value is empty.

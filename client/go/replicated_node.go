@@ -62,7 +62,7 @@ func (c *Client) NewReplicatedNode(config ReplicatedNodeConfig) (*ReplicatedNode
 	}
 	config.StopTimeout = cmp.Or(config.StopTimeout, 15*time.Second)
 	config.Topics = slices.Compact(slices.Sorted(slices.Values(config.Topics)))
-	known := &v1.SupportedFeature{Name: "metadata.version", MinLevel: metadataLevel, MaxLevel: metadataLevel}
+	known := &v1.SupportedFeature{Name: "metadata.version", MinLevel: minMetadataLevel, MaxLevel: maxMetadataLevel}
 	if !slices.ContainsFunc(config.Features, func(feature *v1.SupportedFeature) bool { return feature.GetName() == known.Name }) {
 		config.Features = append(slices.Clip(config.Features), known)
 	}

@@ -83,6 +83,9 @@ void MetadataDelta::ReplayFeatureLevel(const v1::FeatureLevelRecord& record, Off
       Get<TenantsImage>().HasOrigins()) {
     Change<TenantsImage>().DropOrigins();
   }
+  if (!Get<FeaturesImage>().has_tenant_protection() && !Get<TenantsImage>().vacated_ports.empty()) {
+    Change<TenantsImage>().DropVacatedPorts();
+  }
   const bool matches_ranges = Get<FeaturesImage>().metadata_level() >= kAclRangesLevel;
   if (Get<AclsImage>().matches_ranges != matches_ranges) {
     Change<AclsImage>().matches_ranges = matches_ranges;

@@ -34,7 +34,8 @@ uint64_t MetadataImage::StateHash() const {
 }
 
 std::shared_ptr<const MetadataImage> WithoutTenants(std::shared_ptr<const MetadataImage> image) {
-  return image->tenants().by_id.empty() ? std::move(image) : WithTenants(*image, {});
+  const bool has_none = image->tenants().by_id.empty() && image->tenants().vacated_ports.empty();
+  return has_none ? std::move(image) : WithTenants(*image, {});
 }
 
 std::shared_ptr<const MetadataImage> WithoutHistories(std::shared_ptr<const MetadataImage> image) {

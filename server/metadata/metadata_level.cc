@@ -6,6 +6,8 @@
 #include <tuple>
 
 #include "server/base/errors.h"
+#include "server/base/overloaded.h"
+#include "server/metadata/tenants/tenant.h"
 
 namespace kvorum {
 namespace {
@@ -19,9 +21,30 @@ int32_t LevelOfFirst(const Image& image) {
   return records.Next(record) ? MinMetadataLevel(record) : kMinMetadataLevel;
 }
 
+bool NeedsProtectionLevel(const v1::TenantRecord& tenant) {
+  return tenant.is_open_confirmed() || tenant.longest_lease_seconds() != 0 ||
+         std::ranges::any_of(tenant.bindings(), [](const v1::TenantBinding& binding) {
+           return !binding.password().export_hash().empty();
+         });
+}
+
+// A downgrade forgets the vacated ports, because no command could remove them.
+int32_t LevelOfTenants(const TenantsImage& all) {
+  for (const auto& [id, tenant] : all.by_id) {
+    if (tenant->longest_lease_seconds != 0 || NeedsProtectionLevel(*tenant->settings)) {
+      return kTenantProtectionLevel;
+    }
+  }
+  return kMinMetadataLevel;
+}
+
 }  // namespace
 
 int32_t MinMetadataLevel(const v1::MetadataRecord& record) {
+  if ((record.has_tenant() && NeedsProtectionLevel(record.tenant())) ||
+      record.tenant_lease().is_longest()) {
+    return kTenantProtectionLevel;
+  }
   return TraitsOf(record.record_case()).since;
 }
 
@@ -43,7 +66,11 @@ absl::Status CheckLevelAllows(const std::vector<v1::MetadataRecord>& records, in
 }
 
 int32_t MetadataLevelInUse(const MetadataImage& image) {
-  return std::apply([](const auto&... images) { return std::max({LevelOfFirst(*images)...}); },
+  const Overloaded level_of{
+      [](const auto& domain) { return LevelOfFirst(domain); },
+      [](const TenantsImage& all) { return LevelOfTenants(all); },
+  };
+  return std::apply([&](const auto&... images) { return std::max({level_of(*images)...}); },
                     image.images());
 }
 

@@ -159,7 +159,7 @@ class Broker:
     def register(self) -> None:
         incarnation = os.urandom(16)
         endpoints = [] if MISTAKE == "has-no-endpoint" else [{"name": "PLAINTEXT", "host": "localhost", "port": 9092}]
-        features = [] if MISTAKE == "declares-nothing" else [{"name": "metadata.version", "max_level": 12}]
+        features = [] if MISTAKE == "declares-nothing" else [{"name": "metadata.version", "max_level": 13}]
         previous = int(EPOCH_FILE.read_text()) if EPOCH_FILE.exists() and MISTAKE != "forgets-epoch" else -1
         while self.epoch < 0 and not self.is_leaving:
             if MISTAKE == "new-incarnation-each-try":

@@ -18,7 +18,7 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr char kMetadataFeature[] = "metadata.version";
-constexpr int32_t kHighestKnownLevel = 12;  // whose records this library can apply
+constexpr int32_t kHighestKnownLevel = 13;  // whose records this library can apply
 constexpr size_t kMaxRejectionBytes = 1024;
 constexpr size_t kMaxLogEnds = 10'000;  // in a heartbeat
 constexpr milliseconds kRetryPause{100};

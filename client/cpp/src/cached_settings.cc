@@ -70,6 +70,7 @@ SettingsState::Problem SettingsState::Apply(const v1::MetadataRecord& record) {
     case v1::MetadataRecord::kTenantContent:
     case v1::MetadataRecord::kTenantPurge:
     case v1::MetadataRecord::kEtcdMember:
+    case v1::MetadataRecord::kVacatedPort:
     case v1::MetadataRecord::kKafkaCluster:
     case v1::MetadataRecord::kKafkaQuorum:
     case v1::MetadataRecord::kKafkaHistory:

@@ -73,7 +73,7 @@ export class Session {
     const {id: brokerId, host, port} = this.#identity;
     const response = await this.#controllers.call(BrokerService.RegisterBroker, {
       brokerId, previousBrokerEpoch, incarnationId: randomBytes(16), endpoints: [{name: 'HTTP', host, port}],
-      features: [{name: 'metadata.version', minLevel: 10, maxLevel: 12}],
+      features: [{name: 'metadata.version', minLevel: 10, maxLevel: 13}],
     }, () => true).catch((error) => exitWith(`cannot register: ${messageOf(error)}`));
     this.#header = response.header!;
     return response.brokerEpoch;

@@ -22,7 +22,7 @@ FAST_S = 0.1  # between heartbeats after a failure, while leaving, and at first 
 ACKNOWLEDGE_S = 0.02  # changes applied in this time share one call
 MAX_LOG_ENDS = 10_000  # in a heartbeat
 MAX_REJECTION_BYTES = 1024
-KNOWN_LEVELS = v1.SupportedFeature(name="metadata.version", min_level=1, max_level=12)  # this library can apply them
+KNOWN_LEVELS = v1.SupportedFeature(name="metadata.version", min_level=1, max_level=13)  # this library can apply them
 
 
 class BrokerSession(Scope):

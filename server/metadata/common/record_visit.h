@@ -115,6 +115,8 @@ decltype(auto) VisitRecord(const v1::MetadataRecord& record, Visitor&& visitor) 
       return visitor(record.tenant_purge());
     case v1::MetadataRecord::kEtcdMember:
       return visitor(record.etcd_member());
+    case v1::MetadataRecord::kVacatedPort:
+      return visitor(record.vacated_port());
     case v1::MetadataRecord::RECORD_NOT_SET:
       break;
   }
@@ -126,14 +128,17 @@ decltype(auto) VisitRecord(const v1::MetadataRecord& record, Visitor&& visitor) 
 enum MetadataLevel : int32_t {
   kFirstLevel = 1,  // the level of a log that has no level record
   kTenantIsolationLevel = 12,
+  kTenantProtectionLevel = 13,  // records and fields that keep a tenant protected through a move
 };
 // The levels at which this release writes. It replays the lower ones, and raises them before its
 // first write (features/level_raise.h).
 inline constexpr int32_t kMinMetadataLevel = kTenantIsolationLevel;
-inline constexpr int32_t kMaxMetadataLevel = kTenantIsolationLevel;
+inline constexpr int32_t kMaxMetadataLevel = kTenantProtectionLevel;
 
 // The metadata that prevents a downgrade, for each level above kMinMetadataLevel.
-inline constexpr std::array<const char*, 0> kHeldFromLevel = {};
+inline constexpr std::array kHeldFromLevel = {
+    "tenants that have granted a lease, set a password or confirmed anonymous access at it",
+};
 static_assert(kHeldFromLevel.size() == kMaxMetadataLevel - kMinMetadataLevel);
 
 // What is so of a kind of record.
@@ -206,6 +211,8 @@ constexpr RecordTraits TraitsOf(v1::MetadataRecord::RecordCase kind) {
     case v1::MetadataRecord::kTenantPurge:
     case v1::MetadataRecord::kEtcdMember:
       return {.is_private = true, .is_of_tenant = true};
+    case v1::MetadataRecord::kVacatedPort:
+      return {.since = kTenantProtectionLevel, .is_private = true, .is_of_tenant = true};
   }
   return {};
 }

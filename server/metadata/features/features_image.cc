@@ -38,6 +38,10 @@ void FeaturesImage::Replay(const v1::FeatureLevelRecord& record, Offset offset) 
   state_hash += HashOf(record.name(), record.level());
 }
 
+bool FeaturesImage::has_tenant_protection() const {
+  return metadata_level() >= kTenantProtectionLevel;
+}
+
 int32_t FeaturesImage::metadata_level() const {
   return std::max(LevelOf(kMetadataVersionFeature), int32_t{kFirstLevel});
 }

@@ -26,6 +26,8 @@ struct FeaturesImage {
   }
   // Of the log's language; see metadata_level.h. A log that never told one is at the first.
   int32_t metadata_level() const;
+  // Returns true if the records and fields of level 13 can be written.
+  bool has_tenant_protection() const;
 
   void Replay(const v1::FeatureLevelRecord& record, Offset offset);
 

@@ -43,7 +43,8 @@ const Lease* Tenant::FindLiveLease(LeaseId id) const {
 int64_t Tenant::LiveMemory() const { return MemoryOfKeys(keyspace) + user_memory; }
 
 uint64_t Tenant::Hash() const {
-  const uint64_t hash = HashNumbers({settings_hash, keyspace.Hash()});
+  const uint64_t hash =
+      HashNumbers({settings_hash + static_cast<uint64_t>(longest_lease_seconds), keyspace.Hash()});
   return open.has_value() ? HashNumbers({hash, open->working.Hash()}) : hash;
 }
 
@@ -78,6 +79,7 @@ v1::TenantRecord Tenant::ToRecord() const {
   record.set_revision(keyspace.revision().value());
   record.set_compacted(keyspace.compacted().value());
   record.set_trimmed(keyspace.trimmed().value());
+  record.set_longest_lease_seconds(longest_lease_seconds);
   return record;
 }
 

@@ -34,13 +34,14 @@ struct OpenRevision {
 
 // One tenant. Copies take O(1).
 struct Tenant {
-  // Its record without the revisions, which the keyspace has, and without `change`.
+  // Its record without the revisions, which the keyspace has, the longest lease and `change`.
   std::shared_ptr<const v1::TenantRecord> settings;
   uint64_t settings_hash = 0;
   Keyspace keyspace;                 // has only complete revisions
   std::optional<OpenRevision> open;  // while it is set, no other record changes the keyspace
   std::shared_ptr<const Users> users = nullptr;  // of `settings`
   int64_t user_memory = 0;                       // of `users`; see memory_use.h
+  int64_t longest_lease_seconds = 0;             // see TenantRecord
 
   TenantId id() const { return TenantId(settings->id()); }
   // After a restore or a recovery, a tenant serves only once its revision has jumped.

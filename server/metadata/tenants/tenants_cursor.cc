@@ -1,5 +1,5 @@
 // Turns the tenants into records: each tenant's settings, leases, keys, changes, origins and open
-// revision, in that order.
+// revision, in that order. The members and the vacated ports follow.
 
 #include <cstdint>
 #include <memory>
@@ -21,6 +21,7 @@ struct TenantsCursor::State {
 
   decltype(TenantsImage::by_id)::const_iterator next_tenant;
   decltype(TenantsImage::members)::const_iterator next_member;
+  decltype(TenantsImage::vacated_ports)::const_iterator next_port;
   const tenants::Tenant* tenant = nullptr;
   tenants::Keyspace::Leases::const_iterator next_lease = {};
   tenants::Keyspace::Keys::const_iterator next_key = {};
@@ -86,7 +87,7 @@ bool TenantsCursor::State::FillOrigins(v1::TenantContentRecord& record) {
 }
 
 TenantsCursor::TenantsCursor(const TenantsImage& image)
-    : state_(new State{image.by_id.begin(), image.members.begin()}) {}
+    : state_(new State{image.by_id.begin(), image.members.begin(), image.vacated_ports.begin()}) {}
 
 TenantsCursor::TenantsCursor(const TenantsCursor& other)
     : state_(std::make_unique<State>(*other.state_)) {}
@@ -126,6 +127,11 @@ bool TenantsCursor::Next(v1::MetadataRecord& record) {
   if (state.next_member != decltype(state.next_member)()) {
     *record.mutable_etcd_member() = state.next_member->value.ToRecord(state.next_member->key);
     ++state.next_member;
+    return true;
+  }
+  if (state.next_port != decltype(state.next_port)()) {
+    *record.mutable_vacated_port() = state.next_port->value;
+    ++state.next_port;
     return true;
   }
   return false;

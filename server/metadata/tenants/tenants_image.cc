@@ -10,6 +10,7 @@
 #include "server/metadata/common/entity_hash.h"
 #include "server/metadata/common/make_change.h"
 #include "server/metadata/tenants/memory_use.h"
+#include "server/metadata/tenants/strangers.h"
 #include "server/metadata/tenants/tenant.h"
 
 namespace kvorum {
@@ -143,6 +144,7 @@ void TenantsImage::Replay(const v1::TenantRecord& record, Offset offset) {
   settings->clear_compacted();
   settings->clear_trimmed();
   settings->clear_change();
+  settings->clear_longest_lease_seconds();
   applied_changes += tenants::WorkOfSettings(record);
   ChangeTenant(TenantId(record.id()), offset, [&](Tenant& tenant) {
     if (tenant.settings != nullptr) {
@@ -155,6 +157,7 @@ void TenantsImage::Replay(const v1::TenantRecord& record, Offset offset) {
     tenant.users = std::make_shared<const tenants::Users>(settings);
     tenant.user_memory = tenants::MemoryOfUsers(settings->bindings(), settings->roles());
     tenant.settings = std::move(settings);
+    tenant.longest_lease_seconds = record.longest_lease_seconds();
     if (record.state() != v1::TENANT_STATE_SERVING ||
         tenants::Revision(record.revision()) != tenant.keyspace.revision()) {
       tenant.open.reset();
@@ -168,6 +171,30 @@ void TenantsImage::Replay(const v1::TenantRecord& record, Offset offset) {
   });
   if (!has_own_ports()) {
     DropPortOffsets();
+  }
+  // Clients that are still on the port now get errors, or the operator has accepted them.
+  if (tenants::StrangerAccessOf(record) != v1::TENANT_STRANGER_ACCESS_NONE ||
+      (record.port() != tenants::kSharedPort && !record.bindings().empty())) {
+    ForgetVacatedPort(tenants::ListeningPortOf(record));
+  }
+}
+
+void TenantsImage::Replay(const v1::VacatedPortRecord& record, Offset /*offset*/) {
+  ForgetVacatedPort(record.port());
+  state_hash += EntityHash(v1::MetadataRecord::kVacatedPort, record);
+  vacated_ports.Insert(record.port(), record);
+}
+
+void TenantsImage::ForgetVacatedPort(int32_t port) {
+  if (const v1::VacatedPortRecord* vacated = vacated_ports.Find(port)) {
+    state_hash -= EntityHash(v1::MetadataRecord::kVacatedPort, *vacated);
+    vacated_ports.Erase(port);
+  }
+}
+
+void TenantsImage::DropVacatedPorts() {
+  while (!vacated_ports.empty()) {
+    ForgetVacatedPort(vacated_ports.front().key);
   }
 }
 
@@ -194,8 +221,12 @@ void TenantsImage::Replay(const v1::TenantRevisionRecord& record, Offset offset,
 }
 
 void TenantsImage::Replay(const v1::TenantLeaseRecord& record, Offset offset) {
-  ChangeTenant(TenantId(record.tenant_id()), offset,
-               [&](Tenant& tenant) { ClosedKeyspace(tenant).Grant(record, offset); });
+  ChangeTenant(TenantId(record.tenant_id()), offset, [&](Tenant& tenant) {
+    ClosedKeyspace(tenant).Grant(record, offset);
+    if (record.is_longest()) {
+      tenant.longest_lease_seconds = record.ttl_seconds();
+    }
+  });
 }
 
 void TenantsImage::Replay(const v1::TenantCompactionRecord& record, Offset offset) {
@@ -287,6 +318,9 @@ std::string TenantsImage::ToText() const {
   }
   for (const auto& [node_id, member] : members) {
     text += fmt::format("  etcd member {} url={}\n", node_id, member.url);
+  }
+  for (const auto& [port, vacated] : vacated_ports) {
+    text += fmt::format("  port {} vacated by {}\n", port, vacated.tenant_name());
   }
   return text;
 }

@@ -56,6 +56,7 @@ struct TenantsImage {
   PersistentMap<std::string, TenantId> by_principal;  // without the names that are a tenant's own
   PersistentMap<int32_t, TenantId> by_port;           // without the shared port
   PersistentMap<int32_t, EtcdMember> members;         // by node id
+  PersistentMap<int32_t, v1::VacatedPortRecord> vacated_ports;
   size_t credential_count = 0;  // of the tenants for which HasCredential is true
   size_t lease_count = 0;
   int64_t key_memory = 0;  // with leases, users and roles; see memory_use.h
@@ -83,6 +84,8 @@ struct TenantsImage {
   bool HasOrigins() const;
   // Forgets the times and callers of all revisions, to replay a downgrade below level 12.
   void DropOrigins();
+  // Replays a downgrade below level 13.
+  void DropVacatedPorts();
 
   void Replay(const v1::TenantRecord& record, Offset offset);
   void Replay(const v1::RemoveTenantRecord& record, Offset offset);
@@ -93,6 +96,7 @@ struct TenantsImage {
   void Replay(const v1::TenantCompactionRecord& record, Offset offset);
   void Replay(const v1::TenantPurgeRecord& record, Offset offset);
   void Replay(const v1::EtcdMemberRecord& record, Offset offset);
+  void Replay(const v1::VacatedPortRecord& record, Offset offset);
 
   using Cursor = TenantsCursor;
   Cursor Records() const { return Cursor(*this); }
@@ -105,16 +109,17 @@ struct TenantsImage {
   void Index(const v1::TenantRecord& settings, bool is_added);
   void SetMember(int32_t node_id, const EtcdMember& member);
   void DropPortOffsets();
+  void ForgetVacatedPort(int32_t port);
 };
 
-// True for the records about a tenant's keys and leases, and about members. Histories, the audit
+// True for the records about a tenant's keys and leases, members and ports. Histories, the audit
 // trail and conditional writes ignore them.
 template <typename Record>
 concept TenantData =
     std::same_as<Record, v1::TenantRevisionRecord> || std::same_as<Record, v1::TenantLeaseRecord> ||
     std::same_as<Record, v1::TenantCompactionRecord> ||
     std::same_as<Record, v1::TenantContentRecord> || std::same_as<Record, v1::TenantPurgeRecord> ||
-    std::same_as<Record, v1::EtcdMemberRecord>;
+    std::same_as<Record, v1::EtcdMemberRecord> || std::same_as<Record, v1::VacatedPortRecord>;
 
 inline EntityId EntityOf(const v1::TenantRecord& record) { return record.id(); }
 inline EntityId EntityOf(const v1::RemoveTenantRecord& record) { return record.tenant_id(); }

@@ -18,6 +18,11 @@ inline constexpr std::string_view kRootRole = "root";
 inline constexpr int32_t kSharedPort = 0;
 inline constexpr int32_t kMainPort = -1;
 
+// Returns the number of the tenant's own port, or kMainPort even if the tenant shares that.
+inline int32_t ListeningPortOf(const v1::TenantRecord& settings) {
+  return settings.port() == kSharedPort ? kMainPort : settings.port();
+}
+
 // One binding of a tenant, with the permissions of all its roles.
 struct User {
   const v1::TenantBinding* binding = nullptr;

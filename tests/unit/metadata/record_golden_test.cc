@@ -78,6 +78,10 @@ void AddTenantSamples(std::map<std::string, v1::MetadataRecord>& samples) {
        "tenant_content { tenant_id: 7 origins { time_ms: 9 revision: 4 } trimmed_time_ms: 8 }"},
       {"tenant_without_kept_history", "tenant { id: 7 keep_history_ms: 0 }"},
       {"tenant_trim_slice", "tenant_compaction { tenant_id: 7 trimmed: 40 max_drops: 2000 }"},
+      {"tenant_with_protection", R"(tenant { id: 7 name: "app" is_open_confirmed: true
+         longest_lease_seconds: 60 bindings { password { export_hash: "$2b$" } } })"},
+      {"tenant_longest_lease", "tenant_lease { tenant_id: 7 ttl_seconds: 60 is_longest: true }"},
+      {"vacated_port", R"(vacated_port { port: 2401 tenant_id: 7 tenant_name: "app" })"},
       {"etcd_member_with_offset", "etcd_member { node_id: 1 port_offset: 100 }"},
       {"write_reason_of_tenant",
        "write_reason { outcome { process: 1 batch: 2 index: 3 revision: 4 steps: [1, 0, 5] } }"}};

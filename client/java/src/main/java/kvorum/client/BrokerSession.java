@@ -31,7 +31,7 @@ public final class BrokerSession implements AutoCloseable {
   private static final int UNTOLD = -1;
   // The levels whose records this library can apply.
   private static final SupportedFeature KNOWN_LEVELS = SupportedFeature.newBuilder()
-      .setName("metadata.version").setMinLevel(1).setMaxLevel(12).build();
+      .setName("metadata.version").setMinLevel(1).setMaxLevel(13).build();
 
   private final ControllerClient client;
   private final BrokerOptions options;
