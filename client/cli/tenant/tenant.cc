@@ -88,13 +88,28 @@ ExitCode RunTenantCreate(const CommandContext& context, const TenantArgs& args) 
       Format("{} tenant {}", context.dry_run ? "would create" : "created", args.name));
 }
 
+ExitCode ConfirmOpenTenant(const CommandContext& context, const v1::AlterTenantRequest& request) {
+  const auto answer = context.client->AlterTenant(WithTenantOptions(context, request));
+  if (answer.ok() && !answer->tenant().is_open_confirmed()) {
+    return context.Refuse(
+        fmt::format("nothing was confirmed. Either `kvorumctl status` does not report tenant {} as "
+                    "open, or you must first run `kvorumctl feature upgrade metadata.version=13`",
+                    request.name()),
+        ExitCode::kConflict);
+  }
+  return FinishTenantWrite(context, answer,
+                           Format("{} the anonymous access to tenant {}",
+                                  context.dry_run ? "would confirm" : "confirmed", request.name()));
+}
+
 ExitCode RunTenantAlter(const CommandContext& context, const TenantArgs& args) {
   const Reading<v1::TenantPort> port = ReadTenantPort(args.port);
   if (!port.value) {
     return context.Refuse(port.why);
   }
   const bool sets_port = port.value->ByteSizeLong() > 0;
-  if (args.limits.ByteSizeLong() == 0 && !sets_port) {
+  const bool sets_limits = args.limits.ByteSizeLong() > 0;
+  if (!sets_limits && !sets_port && !args.allows_anonymous) {
     return context.Refuse(
         "give --max-bytes, --max-history-bytes, --max-leases, --keep-history or --port");
   }
@@ -103,8 +118,10 @@ ExitCode RunTenantAlter(const CommandContext& context, const TenantArgs& args) {
   request.set_allow_anonymous(args.allows_anonymous);
   *request.mutable_limits() = args.limits;
   *request.mutable_port() = *port.value;
+  if (!sets_limits && !sets_port) {
+    return ConfirmOpenTenant(context, request);
+  }
   const auto answer = context.client->AlterTenant(WithTenantOptions(context, request));
-  const bool sets_limits = args.limits.ByteSizeLong() > 0;
   const std::string done = Format("{} the {} of tenant {}", context.dry_run ? "would set" : "set",
                                   !sets_port    ? "limits"
                                   : sets_limits ? "limits and the port"

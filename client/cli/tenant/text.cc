@@ -140,7 +140,8 @@ void PrintTenantDetails(std::ostream& out, const v1::TenantInfo& tenant) {
          fmt::format("{}, valid until {:%FT%TZ}", ca.subject,
                      fmt::gmtime(std::chrono::system_clock::to_time_t(ca.not_after))));
   }
-  line("strangers:", StrangerAccessText(tenant));
+  line("strangers:",
+       StrangerAccessText(tenant) + (tenant.is_open_confirmed() ? ", confirmed" : ""));
   line("revision:", CountText(tenant.revision()));
   line("compacted:", CountText(tenant.compacted_revision()));
   line("keys:", CountText(tenant.key_count()));

@@ -34,7 +34,8 @@ void AddOpenTenant(const std::string& name, v1::HealthReport& report) {
                          name),
              fmt::format("Give every client its credential, and run `kvorumctl tenant unbind {0} "
                          "--principal User:ANONYMOUS` or `kvorumctl tenant alter {0} "
-                         "--require-certificate`.",
+                         "--require-certificate`. If that access is intended, run `kvorumctl "
+                         "tenant alter {0} --allow-anonymous`.",
                          name),
              report);
 }

@@ -4,9 +4,12 @@
 
 #include <algorithm>
 #include <string_view>
+#include <utility>
 
 #include "server/base/errors.h"
+#include "server/base/mutants.h"
 #include "server/base/status_macros.h"
+#include "server/commands/tenants/tenant_ports.h"
 #include "server/metadata/common/request_checks.h"
 #include "server/metadata/tenants/strangers.h"
 #include "server/metadata/tenants/users.h"
@@ -84,15 +87,55 @@ absl::Status CheckNewCredentials(const v1::TenantRecord& before, const v1::Tenan
   return absl::OkStatus();
 }
 
-}  // namespace
-
-absl::Status CheckNotOpenedByAccident(const v1::TenantRecord& before, const v1::TenantRecord& after,
-                                      const AccessIntent& intent) {
-  if (intent.allows_anonymous) {
+absl::Status CheckVacatedPort(const TenantsImage& image, const v1::TenantRecord& before,
+                              const v1::TenantRecord& after) {
+  const int32_t port = ListeningPortOf(after);
+  const v1::VacatedPortRecord* vacated = image.vacated_ports.Find(port);
+  const v1::TenantStrangerAccess access = StrangerAccessOf(after);
+  const bool was_open_there = ListeningPortOf(before) == port &&
+                              StrangerAccessOf(before) != v1::TENANT_STRANGER_ACCESS_NONE;
+  if (vacated == nullptr || vacated->tenant_id() == after.id() ||
+      access == v1::TENANT_STRANGER_ACCESS_NONE || was_open_there) {
     return absl::OkStatus();
   }
-  KVORUM_RETURN_IF_ERROR(CheckWidening(before, after, intent));
-  return CheckNewCredentials(before, after);
+  return InvalidRequest(fmt::format(
+      "the protected tenant {} has used the port {}, and its clients that still connect there "
+      "would {} the keys of the anonymous tenant {}; use another --port, or add --allow-anonymous "
+      "if no such client is left",
+      vacated->tenant_name(), PortText(port), VerbsOf(access), after.name()));
+}
+
+}  // namespace
+
+absl::Status GuardAccess(const MetadataImage& image, const AccessIntent& intent,
+                         const v1::TenantRecord& before, v1::TenantRecord& after) {
+  bool is_checked = !intent.allows_anonymous;
+  KVORUM_MUTANT(TenantOpensUnasked, is_checked = false);
+  if (is_checked) {
+    KVORUM_RETURN_IF_ERROR(CheckWidening(before, after, intent));
+    KVORUM_RETURN_IF_ERROR(CheckNewCredentials(before, after));
+    KVORUM_RETURN_IF_ERROR(CheckVacatedPort(image.tenants(), before, after));
+  }
+  after.set_is_open_confirmed(IsOpenDespiteCredentials(after) &&
+                              (intent.allows_anonymous || before.is_open_confirmed()) &&
+                              image.features().has_tenant_protection());
+  return absl::OkStatus();
+}
+
+void NoteVacatedPort(const MetadataImage& image, const v1::TenantRecord& before,
+                     const v1::TenantRecord& after, std::vector<v1::MetadataRecord>& records) {
+  const bool leaves = after.state() == v1::TENANT_STATE_DELETING ||
+                      ListeningPortOf(after) != ListeningPortOf(before);
+  if (!leaves || !image.features().has_tenant_protection() ||
+      StrangerAccessOf(before) == v1::TENANT_STRANGER_ACCESS_WRITE ||
+      (before.bindings().empty() && before.revision() <= 1)) {  // it has never had a client
+    return;
+  }
+  v1::MetadataRecord record;
+  record.mutable_vacated_port()->set_port(ListeningPortOf(before));
+  record.mutable_vacated_port()->set_tenant_id(before.id());
+  record.mutable_vacated_port()->set_tenant_name(before.name());
+  records.push_back(std::move(record));
 }
 
 }  // namespace kvorum::tenants

@@ -1,8 +1,11 @@
 #pragma once
 
+#include <vector>
+
 #include "absl/status/status.h"
 #include "kvorum/v1/record.pb.h"
 #include "kvorum/v1/tenant.pb.h"
+#include "server/metadata/metadata_image.h"
 
 namespace kvorum::tenants {
 
@@ -15,9 +18,14 @@ struct AccessIntent {
 };
 
 // Refuses a change that opens a tenant unasked, or that makes an open tenant look protected
-// (metadata rule N11). Every operator's command checks its result with this. `before` is empty for
-// a new tenant. Only the change is checked, so a stored combination keeps working.
-absl::Status CheckNotOpenedByAccident(const v1::TenantRecord& before, const v1::TenantRecord& after,
-                                      const AccessIntent& intent);
+// (metadata rule N11), and stores the operator's confirmation in `after`. Every operator's command
+// passes its result through this. `before` is empty for a new tenant. Only the change is checked,
+// so a stored combination keeps working.
+absl::Status GuardAccess(const MetadataImage& image, const AccessIntent& intent,
+                         const v1::TenantRecord& before, v1::TenantRecord& after);
+
+// Appends the record that remembers the port of a protected tenant, if `after` no longer has it.
+void NoteVacatedPort(const MetadataImage& image, const v1::TenantRecord& before,
+                     const v1::TenantRecord& after, std::vector<v1::MetadataRecord>& records);
 
 }  // namespace kvorum::tenants

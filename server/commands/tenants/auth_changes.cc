@@ -8,6 +8,7 @@
 
 #include "server/commands/tenants/user_limits.h"
 #include "server/metadata/common/record_visit.h"
+#include "server/metadata/tenants/strangers.h"
 #include "server/metadata/tenants/work.h"
 
 namespace kvorum::tenants {
@@ -292,6 +293,7 @@ WriteDecision DecideAuthChange(const MetadataImage& image, const Tenant& tenant,
     return decision;
   }
   record.set_change(fmt::format("{}, as {}", record.change(), write.principal()));
+  record.set_is_open_confirmed(record.is_open_confirmed() && IsOpenDespiteCredentials(record));
   record.DiscardUnknownFields();
   *decision.record.mutable_tenant() = std::move(record);
   return decision;

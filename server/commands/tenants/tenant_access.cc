@@ -242,11 +242,14 @@ absl::Status ChangeAccess(const CommandContext& context, const AccessChange& cha
   KVORUM_RETURN_IF_ERROR(SettlePort(context.image, change.port, record));
   KVORUM_RETURN_IF_ERROR(CheckPrincipalsAreFree(context.image.tenants(), record));
   const auto is_anonymous = [](const auto& item) { return item.principal() == kAnonymous; };
-  return CheckNotOpenedByAccident(
-      before, record,
-      {.allows_anonymous = change.allows_anonymous,
-       .binds_anonymous = std::ranges::any_of(change.bind, is_anonymous) ||
-                          std::ranges::any_of(change.changes, is_anonymous)});
+  const AccessIntent intent{.allows_anonymous = change.allows_anonymous,
+                            .binds_anonymous = std::ranges::any_of(change.bind, is_anonymous) ||
+                                               std::ranges::any_of(change.changes, is_anonymous)};
+  KVORUM_RETURN_IF_ERROR(GuardAccess(context.image, intent, before, record));
+  if (record.is_open_confirmed() && !before.is_open_confirmed()) {
+    effects.emplace_back("confirm anonymous access");
+  }
+  return absl::OkStatus();
 }
 
 absl::Status RestoreUsers(const MetadataImage& image, const v1::TenantRecord& saved,

@@ -185,9 +185,10 @@ absl::Status SettleImportedAccess(const MetadataImage& image, const ImportStep& 
   if (request.has_saved_settings() || request.has_users()) {
     record.set_change(fmt::format("{}, with {} users", record.change(), record.bindings_size()));
   }
-  return tenants::CheckNotOpenedByAccident(
-      before, record,
-      {.allows_anonymous = request.allow_anonymous(), .of_file = request.file_stranger_access()});
+  return tenants::GuardAccess(
+      image,
+      {.allows_anonymous = request.allow_anonymous(), .of_file = request.file_stranger_access()},
+      before, record);
 }
 
 void DescribeLockWait(const tenants::Keyspace& keyspace, v1::ImportTenantResponse& response) {

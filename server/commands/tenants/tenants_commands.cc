@@ -11,6 +11,7 @@
 #include "absl/strings/ascii.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/commands/tenants/access_guard.h"
 #include "server/commands/tenants/tenant_access.h"
 #include "server/commands/tenants/tenant_ports.h"
 #include "server/commands/tenants/tenant_writes.h"
@@ -110,6 +111,7 @@ v1::TenantInfo DescribeTenant(const MetadataImage& image, const v1::TenantRecord
   info.set_id(fmt::format("{:016x}", settings.id()));
   info.set_state(settings.state());
   info.set_stranger_access(tenants::StrangerAccessOf(settings));
+  info.set_is_open_confirmed(settings.is_open_confirmed());
   info.mutable_limits()->set_max_bytes(settings.max_bytes());
   info.mutable_limits()->set_max_history_bytes(settings.max_history_bytes());
   info.mutable_limits()->set_max_leases(settings.max_leases());
@@ -208,7 +210,8 @@ absl::StatusOr<CommandResult<v1::AlterTenantResponse>> Execute(
   *result.response.mutable_tenant() = DescribeTenant(context.image, record, tenant->keyspace);
   if (!changes.empty()) {
     record.set_change(fmt::format("{}", fmt::join(changes, ", ")));
-    *result.records.emplace_back().mutable_tenant() = std::move(record);
+    *result.records.emplace_back().mutable_tenant() = record;
+    tenants::NoteVacatedPort(context.image, tenant->ToRecord(), record, result.records);
   }
   return result;
 }
@@ -217,11 +220,13 @@ absl::StatusOr<CommandResult<v1::DeleteTenantResponse>> Execute(
     const CommandContext& context, const v1::DeleteTenantRequest& request) {
   KVORUM_ASSIGN_OR_RETURN(const tenants::Tenant* tenant, FindTenant(context.image, request.name()));
   CommandResult<v1::DeleteTenantResponse> result;
-  v1::TenantRecord& record = *result.records.emplace_back().mutable_tenant() = tenant->ToRecord();
+  v1::TenantRecord record = tenant->ToRecord();
   record.set_state(v1::TENANT_STATE_DELETING);
   record.clear_bindings();
   record.clear_roles();
   record.set_change("delete");
+  *result.records.emplace_back().mutable_tenant() = record;
+  tenants::NoteVacatedPort(context.image, tenant->ToRecord(), record, result.records);
   return result;
 }
 

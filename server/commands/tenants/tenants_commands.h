@@ -8,7 +8,8 @@
 
 namespace kvorum {
 
-// Each of these produces at most one record, because a batch has room for few private ones.
+// Each of these produces the tenant's record and at most one other, because a batch has room for
+// few private ones.
 absl::StatusOr<CommandResult<v1::CreateTenantResponse>> Execute(
     const CommandContext& context, const v1::CreateTenantRequest& request);
 absl::StatusOr<CommandResult<v1::AlterTenantResponse>> Execute(

@@ -73,7 +73,7 @@ void DescribeTenantProblems(const TenantsImage& image, uint64_t generation, int6
         image.PortOf(settings) == tenants::kSharedPort) {
       add(TenantProblem::CAUSE_SHARED_PORT, 0);
     }
-    if (tenants::IsOpenDespiteCredentials(settings)) {
+    if (tenants::IsOpenDespiteCredentials(settings) && !settings.is_open_confirmed()) {
       add(TenantProblem::CAUSE_OPEN, 0);
     }
   }

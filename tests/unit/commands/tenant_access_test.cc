@@ -208,7 +208,9 @@ TEST_F(TenantAccessTest, AnAnonymousTenantKeepsItsCertificatesUnlessConfirmed) {
 TEST_F(TenantAccessTest, AnAnonymousTenantNeverSharesAPort) {
   EXPECT_THAT(Run(AnonymousCreation("open")), HasReason(ErrorReason::INVALID_REQUEST));
   ASSERT_TRUE(SetPort("app", "2401").ok());
-  ASSERT_TRUE(Run(AnonymousCreation("open")).ok());
+  v1::CreateTenantRequest on_vacated_port = AnonymousCreation("open");
+  on_vacated_port.set_allow_anonymous(true);
+  ASSERT_TRUE(Run(on_vacated_port).ok());
   EXPECT_EQ(image().FindByPort(kMainPort), image().FindByName("open"));
   EXPECT_THAT(Run(Creation("other")), HasReason(ErrorReason::INVALID_REQUEST));
   for (const char* port : {"shared", "main", "2403", "0", "-1"}) {
