@@ -1,8 +1,6 @@
-#include <crypt.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -22,6 +20,7 @@
 #include "client/common/etcd_snapshot/tenant_users.h"
 #include "client/common/etcd_snapshot/writer.h"
 #include "client/common/file/atomic_file.h"
+#include "client/common/scram/bcrypt.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -42,27 +41,17 @@ struct ExportedAccess {
   v1::ImportTenantRequest::Users users;
 };
 
-// Returns the bcrypt hash of the password in the file, with etcd's default cost.
+// Returns the bcrypt hash of the password in the file.
 Reading<std::string> HashRootPassword(const std::string& path) {
-  constexpr int kCost = 10;
-  constexpr size_t kMaxBytes = 72;
   const Reading<std::string> password = ReadFirstLine(path);
   if (!password.value) {
     return password;
   }
-  if (password.value->size() > kMaxBytes || password.value->contains('\0')) {
+  std::string hash = HashWithBcrypt(*password.value);
+  if (hash.empty()) {
     return {std::nullopt, "etcd's passwords have at most 72 bytes, and no zero byte"};
   }
-  std::array<char, CRYPT_GENSALT_OUTPUT_SIZE> salt{};
-  const auto scratch = std::make_unique<crypt_data>();
-  const char* hash =
-      crypt_gensalt_rn("$2b$", kCost, nullptr, 0, salt.data(), salt.size()) == nullptr
-          ? nullptr
-          : crypt_rn(password.value->c_str(), salt.data(), scratch.get(), sizeof(crypt_data));
-  if (hash == nullptr) {
-    return {std::nullopt, "cannot hash the password with bcrypt"};
-  }
-  return {hash, ""};
+  return {std::move(hash), ""};
 }
 
 // Returns the file's users and roles, or nullopt if it needs no login. They borrow the arguments.

@@ -1,1 +1,2 @@
-kvorum_library(kvorum_scram DEPS kvorum_protos OpenSSL::Crypto)
+find_library(CRYPT_LIBRARY crypt REQUIRED)  # libxcrypt, for bcrypt
+kvorum_library(kvorum_scram DEPS kvorum_protos OpenSSL::Crypto ${CRYPT_LIBRARY})

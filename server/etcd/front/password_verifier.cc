@@ -1,22 +1,12 @@
 #include "server/etcd/front/password_verifier.h"
 
-#include <crypt.h>
-
-#include <memory>
 #include <utility>
 
+#include "client/common/scram/bcrypt.h"
 #include "client/common/scram/scram.h"
 
 namespace kvorum::etcd {
 namespace {
-
-bool IsBcryptPassword(const std::string& hash, const std::string& password) {
-  const auto scratch = std::make_unique<crypt_data>();
-  const char* computed =
-      crypt_rn(password.c_str(), hash.c_str(), scratch.get(), sizeof(crypt_data));
-  return password.find('\0') == std::string::npos && computed != nullptr &&
-         IsSamePassword(hash, computed);
-}
 
 bool IsStoredPassword(const v1::TenantBinding::Password& stored, const std::string& password) {
   if (!stored.bcrypt().empty()) {
