@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "client/cli/input.h"
+#include "client/common/scram/bcrypt.h"
 #include "client/common/scram/scram.h"
 #include "client/common/tls/identity.h"
 #include "client/common/tls/pem_text.h"
@@ -121,6 +122,7 @@ Reading<v1::TenantBindingChange> ReadTenantBindingChange(const CommandContext& c
   change.mutable_password()->set_salt(salt);
   change.mutable_password()->set_iterations(kIterations);
   change.mutable_password()->set_stored_key(TenantKeyOf(*password.value, salt, kIterations));
+  change.mutable_password()->set_export_hash(HashWithBcrypt(*password.value));
   if (present != nullptr && present->iterations() > 0) {
     change.set_present_key(TenantKeyOf(*password.value, present->salt(), present->iterations()));
   }

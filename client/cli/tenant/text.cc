@@ -158,6 +158,18 @@ void PrintTenantDetails(std::ostream& out, const v1::TenantInfo& tenant) {
   }
   out << "\n";
   table.Print(out);
+  std::vector<std::string> unhashed;
+  for (const v1::TenantInfo::Binding& binding : tenant.bindings()) {
+    if (binding.lacks_etcd_hash()) {
+      unhashed.push_back(PlainText(binding.principal()));
+    }
+  }
+  if (!unhashed.empty()) {
+    out << fmt::format(
+        "\nAn export lacks the passwords of {}. Set the same ones again at metadata level 13, if "
+        "they have at most 72 bytes.\n",
+        fmt::join(unhashed, ", "));
+  }
 }
 
 void PrintTenantStatus(std::ostream& out, const v1::ListTenantsResponse& list) {

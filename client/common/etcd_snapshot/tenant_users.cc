@@ -37,8 +37,9 @@ Accounts AccountsOf(const google::protobuf::RepeatedPtrField<v1::TenantBinding>&
     if (!principal.starts_with(kPrefix) || principal == "User:ANONYMOUS") {
       continue;
     }
+    const v1::TenantBinding::Password& password = binding.password();
     User user{principal.substr(kPrefix.size()),
-              binding.password().bcrypt(),
+              password.bcrypt().empty() ? password.export_hash() : password.bcrypt(),
               {binding.roles().begin(), binding.roles().end()},
               !binding.has_password()};
     if (!binding.only_roles()) {

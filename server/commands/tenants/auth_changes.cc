@@ -17,9 +17,11 @@ namespace {
 // Applies one change to a copy of the tenant's record.
 class AuthEditor {
  public:
-  AuthEditor(const Tenant& tenant, const v1::TenantAuthChange& change, v1::TenantRecord& record)
+  AuthEditor(const FeaturesImage& features, const Tenant& tenant,
+             const v1::TenantAuthChange& change, v1::TenantRecord& record)
       : users_(*tenant.users),
         change_(change),
+        password_(StorablePassword(features, change.password())),
         principal_(std::string(kUserPrefix) + change.user()),
         record_(record) {}
 
@@ -147,7 +149,7 @@ class AuthEditor {
     binding.set_only_roles(true);
     binding.set_is_local(true);
     if (change_.has_password()) {
-      *binding.mutable_password() = change_.password();
+      *binding.mutable_password() = password_;
     }
     Bind(std::move(binding));
     return Done("add " + principal_);
@@ -171,8 +173,10 @@ class AuthEditor {
     }
     // As in etcd, a user without a password never gets one, and open streams continue.
     if (binding->has_password() && PasswordVersionOf(*binding) != change_.same_version()) {
-      *binding->mutable_password() = change_.password();
+      *binding->mutable_password() = password_;
       binding->mutable_password()->set_first_version(users_.Find(principal_)->stream_version());
+    } else if (binding->has_password()) {
+      AddMissingEtcdHash(password_, *binding->mutable_password());
     }
     return Done("set the password of " + principal_);
   }
@@ -262,6 +266,7 @@ class AuthEditor {
 
   const Users& users_;  // before the change
   const Change& change_;
+  const v1::TenantBinding::Password password_;  // of the change
   const std::string principal_;
   v1::TenantRecord& record_;
 };
@@ -284,7 +289,7 @@ WriteDecision DecideAuthChange(const MetadataImage& image, const Tenant& tenant,
   WriteDecision decision{.work = WorkOfSettings(record) * kWorkOfChange +
                                  WorkOfBytes(record.ByteSizeLong())};
   decision.outcome.set_revision(record.revision());
-  decision.error = AuthEditor(tenant, write.auth(), record).Apply();
+  decision.error = AuthEditor(image.features(), tenant, write.auth(), record).Apply();
   if (decision.error != v1::TENANT_ERROR_NONE || record.change().empty()) {
     return decision;
   }

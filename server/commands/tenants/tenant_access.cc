@@ -75,26 +75,29 @@ v1::TenantBindingChange ChangeToBinding(const v1::TenantBinding& binding) {
   return change;
 }
 
-void ChangePassword(const v1::TenantBindingChange& change, v1::TenantBinding& binding) {
+void ChangePassword(const FeaturesImage& features, const v1::TenantBindingChange& change,
+                    v1::TenantBinding& binding) {
   const bool is_same =
       !change.present_key().empty() && change.present_key() == binding.password().stored_key();
   if (change.removes_password()) {
     binding.clear_password();
-  } else if (change.has_password() && !is_same) {
-    *binding.mutable_password() = change.password();
+  } else if (change.has_password() && is_same) {
+    AddMissingEtcdHash(StorablePassword(features, change.password()), *binding.mutable_password());
+  } else if (change.has_password()) {
+    *binding.mutable_password() = StorablePassword(features, change.password());
     binding.mutable_password()->clear_first_version();
-    binding.DiscardUnknownFields();
   }
 }
 
-absl::Status ChangeBinding(const v1::TenantRecord& record, const v1::TenantBindingChange& change,
-                           BindingsByPrincipal& bindings, std::vector<std::string>& effects) {
+absl::Status ChangeBinding(const FeaturesImage& features, const v1::TenantRecord& record,
+                           const v1::TenantBindingChange& change, BindingsByPrincipal& bindings,
+                           std::vector<std::string>& effects) {
   const bool is_new = !bindings.contains(change.principal());
   KVORUM_RETURN_IF_ERROR(CheckBindingChange(change, is_new));
   v1::TenantBinding& binding = bindings[change.principal()];
   const std::string before = binding.SerializeAsString();
   binding.set_principal(change.principal());
-  ChangePassword(change, binding);
+  ChangePassword(features, change, binding);
   if (change.has_read_only()) {
     binding.set_read_only(change.read_only());
     binding.clear_only_roles();
@@ -129,8 +132,8 @@ void StoreBindings(BindingsByPrincipal bindings, v1::TenantRecord& record) {
   }
 }
 
-absl::Status ChangeBindings(const AccessChange& change, v1::TenantRecord& record,
-                            std::vector<std::string>& effects) {
+absl::Status ChangeBindings(const FeaturesImage& features, const AccessChange& change,
+                            v1::TenantRecord& record, std::vector<std::string>& effects) {
   KVORUM_RETURN_IF_ERROR(CheckBindingCount(
       std::max(change.bind.size() + change.changes.size(), change.unbind.size())));
   BindingsByPrincipal bindings;
@@ -143,10 +146,11 @@ absl::Status ChangeBindings(const AccessChange& change, v1::TenantRecord& record
     }
   }
   for (const v1::TenantBinding& binding : change.bind) {
-    KVORUM_RETURN_IF_ERROR(ChangeBinding(record, ChangeToBinding(binding), bindings, effects));
+    KVORUM_RETURN_IF_ERROR(
+        ChangeBinding(features, record, ChangeToBinding(binding), bindings, effects));
   }
   for (const v1::TenantBindingChange& one : change.changes) {
-    KVORUM_RETURN_IF_ERROR(ChangeBinding(record, one, bindings, effects));
+    KVORUM_RETURN_IF_ERROR(ChangeBinding(features, record, one, bindings, effects));
   }
   StoreBindings(std::move(bindings), record);
   if (change.bind.empty() && change.changes.empty()) {
@@ -210,6 +214,7 @@ absl::StatusOr<v1::TenantBinding> ImportUser(const v1::TenantBinding& user,
   if (user.has_password()) {
     *binding.mutable_password() = user.password();
     binding.mutable_password()->clear_first_version();
+    binding.mutable_password()->clear_export_hash();
   }
   for (const std::string& role : user.roles()) {
     if (role == kRootRole || FindRole(record, role) != nullptr) {
@@ -238,7 +243,7 @@ absl::Status ChangeAccess(const CommandContext& context, const AccessChange& cha
                           v1::TenantRecord& record, std::vector<std::string>& effects) {
   const v1::TenantRecord before = record;
   KVORUM_RETURN_IF_ERROR(ChangePort(context, change.port, record, effects));
-  KVORUM_RETURN_IF_ERROR(ChangeBindings(change, record, effects));
+  KVORUM_RETURN_IF_ERROR(ChangeBindings(context.image.features(), change, record, effects));
   KVORUM_RETURN_IF_ERROR(SettlePort(context.image, change.port, record));
   KVORUM_RETURN_IF_ERROR(CheckPrincipalsAreFree(context.image.tenants(), record));
   const auto is_anonymous = [](const auto& item) { return item.principal() == kAnonymous; };
@@ -264,7 +269,10 @@ absl::Status RestoreUsers(const MetadataImage& image, const v1::TenantRecord& sa
   BindingsByPrincipal bindings;
   for (const v1::TenantBinding& binding : saved.bindings()) {
     KVORUM_RETURN_IF_ERROR(CheckSavedBinding(binding));
-    bindings[binding.principal()] = binding;
+    v1::TenantBinding& restored = bindings[binding.principal()] = binding;
+    if (binding.has_password()) {
+      *restored.mutable_password() = StorablePassword(image.features(), binding.password());
+    }
   }
   StoreBindings(std::move(bindings), record);
   record.set_auth_changes(std::max(record.auth_changes(), saved.auth_changes()) + 1);

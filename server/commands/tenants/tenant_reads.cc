@@ -74,7 +74,7 @@ void AddUsersForExport(const v1::TenantRecord& settings, v1::ReadTenantResponse&
     v1::TenantBinding& user = *response.mutable_users()->add_users() = binding;
     if (binding.has_password()) {
       user.clear_password();
-      user.mutable_password()->set_bcrypt(binding.password().bcrypt());
+      user.mutable_password()->set_bcrypt(tenants::EtcdHashOf(binding.password()));
     }
   }
 }

@@ -92,6 +92,8 @@ void DescribeBinding(const v1::TenantBinding& binding, bool with_salt,
   shown.set_principal(binding.principal());
   shown.set_read_only(binding.read_only());
   shown.set_has_password(binding.has_password());
+  shown.set_lacks_etcd_hash(binding.has_password() &&
+                            tenants::EtcdHashOf(binding.password()).empty());
   shown.set_only_roles(binding.only_roles());
   *shown.mutable_roles() = binding.roles();
   shown.set_is_local(binding.is_local());

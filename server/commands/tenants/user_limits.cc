@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "server/commands/credentials/credentials_commands.h"
 #include "server/metadata/tenants/key_version.h"
+#include "server/metadata/tenants/users.h"
 
 namespace kvorum::tenants {
 namespace {
@@ -36,13 +37,31 @@ bool IsValidUserName(std::string_view name) {
 bool IsValidPassword(const v1::TenantBinding::Password& password) {
   constexpr size_t kSha256Bytes = 32;
   if (!password.bcrypt().empty()) {
-    return IsValidBcrypt(password.bcrypt()) && password.stored_key().empty();
+    return IsValidBcrypt(password.bcrypt()) && password.stored_key().empty() &&
+           password.export_hash().empty();
   }
-  return password.iterations() >= kMinScramIterations &&
+  return (password.export_hash().empty() || IsValidBcrypt(password.export_hash())) &&
+         password.iterations() >= kMinScramIterations &&
          password.iterations() <= kMaxScramIterations &&
          password.salt().size() >= kMinScramSaltBytes &&
          password.salt().size() <= kMaxScramSaltBytes &&
          password.stored_key().size() == kSha256Bytes;
+}
+
+v1::TenantBinding::Password StorablePassword(const FeaturesImage& features,
+                                             v1::TenantBinding::Password password) {
+  if (!features.has_tenant_protection()) {
+    password.clear_export_hash();
+  }
+  password.DiscardUnknownFields();
+  return password;
+}
+
+void AddMissingEtcdHash(const v1::TenantBinding::Password& same,
+                        v1::TenantBinding::Password& stored) {
+  if (EtcdHashOf(stored).empty()) {
+    stored.set_export_hash(same.export_hash());
+  }
 }
 
 bool IsValidPermission(const v1::TenantRole::Permission& permission) {

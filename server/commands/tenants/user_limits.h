@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "kvorum/v1/record.pb.h"
+#include "server/metadata/features/features_image.h"
 
 // The form and the size of a tenant's users and roles. They are all in one record, so the limits
 // bound the work of each change.
@@ -28,5 +29,12 @@ bool IsWithinUserLimits(const v1::TenantRecord& settings);
 inline constexpr char kUserLimitsText[] =
     "a tenant has at most 1000 users and 1000 roles, with 512 KiB in all, and its users have at "
     "most 2 MiB of permissions; delete some";
+
+// Returns `password` without the fields that the metadata level cannot store.
+v1::TenantBinding::Password StorablePassword(const FeaturesImage& features,
+                                             v1::TenantBinding::Password password);
+// Lets an unchanged password, whose tokens must stay valid, get the export hash of `same`.
+void AddMissingEtcdHash(const v1::TenantBinding::Password& same,
+                        v1::TenantBinding::Password& stored);
 
 }  // namespace kvorum::tenants

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "client/common/scram/bcrypt.h"
 #include "client/common/scram/scram.h"
 #include "server/base/status_macros.h"
 #include "server/commands/credentials/credentials_commands.h"
@@ -160,11 +161,16 @@ class AuthCall final : public FrontCall {
     if (version != 0) {
       *stored = target->binding->password();
     }
+    const bool exports = !locks_out && context().member.view.has_tenant_protection;
     HashPassword(
         grant().tenant,
-        [stored, password, version, locks_out](PasswordVerifier& verifier) {
+        [stored, password, version, locks_out, exports](PasswordVerifier& verifier) {
           const bool is_same = version != 0 && verifier.Verify(*stored, password);
+          const std::string known_hash = is_same ? tenants::EtcdHashOf(*stored) : "";
           *stored = StoredFormOf(password, locks_out);
+          if (exports) {
+            stored->set_export_hash(known_hash.empty() ? HashWithBcrypt(password) : known_hash);
+          }
           return is_same;
         },
         [this, kind, stored, version](bool is_same) {

@@ -46,10 +46,12 @@ struct CommittedView {
   Provenance provenance;
   SharedImage<TenantsImage> tenants;
   SharedImage<AclsImage> acls;
+  bool has_tenant_protection = false;  // the metadata level is at least 13
 
   static CommittedView Of(const MetadataImage& image) {
     return {image.provenance(), std::get<SharedImage<TenantsImage>>(image.images()),
-            std::get<SharedImage<AclsImage>>(image.images())};
+            std::get<SharedImage<AclsImage>>(image.images()),
+            image.features().has_tenant_protection()};
   }
 };
 

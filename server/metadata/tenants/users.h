@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -70,6 +71,11 @@ bool SetRole(v1::TenantBinding& binding, std::string_view role, bool is_granted)
 
 // Returns a number that identifies a salted password, or 0 for none.
 uint64_t PasswordVersionOf(const v1::TenantBinding& binding);
+
+// Returns the hash with which etcd can check the password, or an empty string.
+inline const std::string& EtcdHashOf(const v1::TenantBinding::Password& password) {
+  return password.bcrypt().empty() ? password.export_hash() : password.bcrypt();
+}
 
 // Returns true if the cluster's index of principals has the binding.
 bool IsClusterWide(const v1::TenantRecord& settings, const v1::TenantBinding& binding);
