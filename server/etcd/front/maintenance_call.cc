@@ -102,7 +102,7 @@ class MaintenanceCall final : public FrontCall {
     etcdserverpb::MemberListResponse response;
     for (const NodeId node : nodes) {
       etcdserverpb::Member& listed = *response.add_members();
-      listed.set_id(MemberIdOf(node));
+      listed.set_id(member.IdOf(node));
       listed.set_name(fmt::format("kvorum-{}", node));
       listed.set_islearner(!IsVoter(node));
       if (std::string url = UrlOf(node); !url.empty()) {
@@ -129,7 +129,7 @@ class MaintenanceCall final : public FrontCall {
     }
     if (IsTenantFull()) {
       response.add_errors(
-          fmt::format("memberID:{} alarm:NOSPACE", MemberIdOf(member.config.node_id)));
+          fmt::format("memberID:{} alarm:NOSPACE", member.IdOf(member.config.node_id)));
     }
     response.set_dbsizeinuse(response.dbsize());
     response.set_raftindex(std::max(applied, member.leader.high_watermark).value());
@@ -138,7 +138,7 @@ class MaintenanceCall final : public FrontCall {
     response.set_islearner(!IsVoter(member.config.node_id));
     response.mutable_downgradeinfo();
     if (member.leader.leader_id.has_value()) {
-      response.set_leader(MemberIdOf(*member.leader.leader_id));
+      response.set_leader(member.IdOf(*member.leader.leader_id));
     } else {
       response.add_errors(std::string(ToText(Error::kNoLeader)));
     }
@@ -163,7 +163,7 @@ class MaintenanceCall final : public FrontCall {
       etcdserverpb::AlarmResponse response;
       if (lists && IsTenantFull()) {
         etcdserverpb::AlarmMember& alarm = *response.add_alarms();
-        alarm.set_memberid(MemberIdOf(context().member.config.node_id));
+        alarm.set_memberid(context().member.IdOf(context().member.config.node_id));
         alarm.set_alarm(etcdserverpb::NOSPACE);
       }
       ReplyWithHeader(std::move(response));

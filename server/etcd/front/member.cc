@@ -46,7 +46,7 @@ etcdserverpb::ResponseHeader Member::MakeHeader(TenantId tenant, tenants::Revisi
   etcdserverpb::ResponseHeader header;
   // With the generation in it, a client forgets the terms that it has seen before a restore.
   header.set_cluster_id(tenants::HashNumbers({tenant.value(), config.generation}));
-  header.set_member_id(MemberIdOf(config.node_id));
+  header.set_member_id(IdOf(config.node_id));
   header.set_revision(revision.value());
   header.set_raft_term(std::max(leader.epoch, view.provenance.last_epoch).value());
   return header;
@@ -56,9 +56,10 @@ void Member::AppendHeader(TenantId tenant, tenants::Revision revision, std::stri
   wire::AppendBytes(1, MakeHeader(tenant, revision).SerializeAsString(), out);
 }
 
-uint64_t MemberIdOf(NodeId node) {
-  constexpr uint64_t kPrefix = 0x6b76'0000'0000'0000;  // "kv"
-  return kPrefix | static_cast<uint32_t>(node.value());
+uint64_t Member::IdOf(NodeId node) const {
+  constexpr uint64_t kPrefix = 0x6b76;  // "kv"
+  // At level 12, members of 0.7.0 can be in the cluster, and all must report the same ids.
+  return kPrefix << (view.has_tenant_protection ? 32U : 48U) | static_cast<uint32_t>(node.value());
 }
 
 absl::Status ToStatus(v1::TenantError error) {

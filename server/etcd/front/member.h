@@ -30,13 +30,14 @@ struct Member {
   // call that requires a leader.
   absl::Status CheckAvailable(TimePoint now, bool requires_leader) const;
 
+  // Returns etcd's id of a controller. It is never 0, and its hexadecimal form ends with the node
+  // id. From level 13 it is below 2^53, so that JSON readers with doubles can tell members apart.
+  uint64_t IdOf(NodeId node) const;
+
   etcdserverpb::ResponseHeader MakeHeader(TenantId tenant, tenants::Revision revision) const;
   // Appends the same header as the first field of a response.
   void AppendHeader(TenantId tenant, tenants::Revision revision, std::string& out) const;
 };
-
-// Returns etcd's id of a controller. It is never 0, and its hexadecimal form ends with the node id.
-uint64_t MemberIdOf(NodeId node);
 
 // Returns the status with which etcd reports the same error. One that etcd lacks has our own text.
 absl::Status ToStatus(v1::TenantError error);
