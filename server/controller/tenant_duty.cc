@@ -24,13 +24,13 @@ const v1::ImportTenantRequest* FindImportBegin(const CommandRequest& command) {
 }  // namespace
 
 TenantDuty::TenantDuty(const ControllerConfig& config, uint64_t generation, Plan& plan,
-                       DeferredReplies& replies)
+                       DeferredReplies& replies, Random& random)
     : config_(config),
       generation_(generation),
       plan_(plan),
       replies_(replies),
       leases_(plan, generation, config.tenant_slice),
-      upkeep_(plan, room_, generation, config.tenant_slice) {}
+      upkeep_(plan, room_, random, generation, config.tenant_slice) {}
 
 void TenantDuty::Start(TimePoint now) {
   for (const auto& [id, tenant] : plan_.latest()->tenants().by_id) {

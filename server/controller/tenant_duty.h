@@ -26,7 +26,7 @@ class TenantDuty final : public LeaderDuty {
   using Done = std::function<void(absl::StatusOr<T>)>;
 
   TenantDuty(const ControllerConfig& config, uint64_t generation, Plan& plan,
-             DeferredReplies& replies);
+             DeferredReplies& replies, Random& random);
 
   // Executes the batch in one step, unless its sender's process has had a later or equal one. Each
   // tenant has a budget of work in it, and the batch has a total. The writes beyond those get no

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "server/base/mutants.h"
+
 namespace kvorum {
 namespace {
 
@@ -38,9 +40,13 @@ std::shared_ptr<const MetadataImage> WithoutTenants(std::shared_ptr<const Metada
   return has_none ? std::move(image) : WithTenants(*image, {});
 }
 
-std::shared_ptr<const MetadataImage> WithoutHistories(std::shared_ptr<const MetadataImage> image) {
-  return image->tenants().by_id.empty() ? std::move(image)
-                                        : WithTenants(*image, image->tenants().WithoutHistory());
+std::shared_ptr<const MetadataImage> ImageForBackup(std::shared_ptr<const MetadataImage> image) {
+  // 0.7.0 can restore a backup of level 12, and would sign tokens with an empty secret.
+  bool keeps_secrets = !image->features().has_tenant_protection();
+  KVORUM_MUTANT(BackupHasTokenSecret, keeps_secrets = true);
+  return image->tenants().by_id.empty()
+             ? std::move(image)
+             : WithTenants(*image, image->tenants().ForBackup(keeps_secrets));
 }
 
 }  // namespace kvorum

@@ -88,6 +88,6 @@ class MetadataImage {
 // Returns `image` without its tenants, for readers that hold an image for long and never see them.
 std::shared_ptr<const MetadataImage> WithoutTenants(std::shared_ptr<const MetadataImage> image);
 // Returns `image` without the tenants' histories, as a backup holds it.
-std::shared_ptr<const MetadataImage> WithoutHistories(std::shared_ptr<const MetadataImage> image);
+std::shared_ptr<const MetadataImage> ImageForBackup(std::shared_ptr<const MetadataImage> image);
 
 }  // namespace kvorum

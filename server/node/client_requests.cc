@@ -378,7 +378,7 @@ void ClientRequests::HandleDownloadBackup(Now now, const v1::DownloadBackupReque
   const auto give = [=, this, done = std::move(done)](absl::Status status) {
     status.Update(CheckMayAsk(request, context, /*allows_superseded=*/is_contested));
     if (status.ok()) {
-      const auto image = WithoutHistories(ports_.applier.image());
+      const auto image = ImageForBackup(ports_.applier.image());
       done(BackupSource{HeadOfBackup(now, *image), image, downloads_.Add(context.caller)});
     } else {
       done(std::move(status));

@@ -27,7 +27,6 @@ constexpr size_t kMaxTenantNameBytes = 63;
 constexpr int64_t kDefaultTenantBytes = int64_t{256} << 20;
 constexpr int64_t kLargestTenantBytes = int64_t{1} << 40;
 constexpr int64_t kDefaultTenantLeases = 100'000;
-constexpr size_t kTenantSecretBytes = 32;
 
 absl::Status CheckTenantName(std::string_view name) {
   const bool is_valid =
@@ -176,9 +175,7 @@ absl::StatusOr<CommandResult<v1::CreateTenantResponse>> Execute(
   while (record.id() == 0 || image.by_id.Contains(TenantId(record.id()))) {
     record.set_id(context.random.Next());
   }
-  while (record.secret().size() < kTenantSecretBytes) {
-    record.mutable_secret()->push_back(static_cast<char>(context.random.Next()));
-  }
+  tenants::DrawMissingSecret(context.random, record);
   record.set_name(request.name());
   record.set_state(v1::TENANT_STATE_SERVING);
   record.set_generation(context.generation);

@@ -24,8 +24,8 @@ class TenantUpkeep {
   static constexpr Duration kVisitInterval = std::chrono::milliseconds(250);
 
   // One record applies or drops about `slice` changes.
-  TenantUpkeep(Plan& plan, const TenantRoom& room, uint64_t generation, int32_t slice)
-      : plan_(plan), room_(room), generation_(generation), slice_(slice) {}
+  TenantUpkeep(Plan& plan, const TenantRoom& room, Random& random, uint64_t generation, int32_t slice)
+      : plan_(plan), room_(room), random_(random), generation_(generation), slice_(slice) {}
 
   // Schedules a visit of the tenant, unless one is scheduled.
   void Note(TimePoint due, TenantId id);
@@ -58,6 +58,7 @@ class TenantUpkeep {
 
   Plan& plan_;
   const TenantRoom& room_;
+  Random& random_;
   const uint64_t generation_;
   const int32_t slice_;
   Offset appended_end_;

@@ -12,6 +12,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "client/common/scram/scram.h"
+#include "server/base/mutants.h"
 #include "server/base/status_macros.h"
 #include "server/etcd/api/errors.h"
 #include "server/metadata/tenants/permissions.h"
@@ -65,6 +66,11 @@ const tenants::User* CertifiedUserOf(const tenants::Tenant& tenant, const CallHe
 
 std::string ClaimedPrincipalOf(const std::string& token) {
   return ParseToken(token).value_or(TokenClaims()).principal;
+}
+
+bool Access::CanSignTokens(const tenants::Tenant& tenant) {
+  KVORUM_MUTANT(EmptySecretSigns, return true);
+  return !tenant.settings->secret().empty();
 }
 
 std::string Access::MakeToken(const tenants::Tenant& tenant, const v1::TenantBinding& binding) {
@@ -126,6 +132,9 @@ absl::Status Access::AdmitToken(const CallHead& head, Grant& grant) {
     const auto [principal, issuer] = ParseToken(head.token).value_or(TokenClaims());
     const tenants::Tenant* tenant = TenantOfName(head.port, principal);
     const tenants::User* user = tenant == nullptr ? nullptr : tenant->users->Find(principal);
+    if (user != nullptr && !CanSignTokens(*tenant)) {
+      return ToStatus(Error::kNoLeader);
+    }
     if (user == nullptr || user->password_version == 0 ||
         !IsSamePassword(SignToken(*tenant, *user->binding, issuer), head.token)) {
       return ToStatus(Error::kInvalidAuthToken);

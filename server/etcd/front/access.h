@@ -68,6 +68,8 @@ class Access {
   bool HasForeignToken(const CallHead& head) const;
   bool HasLeftMainPort(const CallHead& head, std::string_view principal) const;
 
+  // Returns false between a restore and the tenant's jump, which draws a new secret.
+  static bool CanSignTokens(const tenants::Tenant& tenant);
   // Returns a token that holds on every member until the password changes. It never expires,
   // because several client libraries log in only once.
   static std::string MakeToken(const tenants::Tenant& tenant, const v1::TenantBinding& binding);

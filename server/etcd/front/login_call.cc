@@ -66,6 +66,8 @@ class LoginCall final : public FrontCall {
     const auto [found, user] = FindUser();
     if (user != nullptr && user->password_version != version) {
       CheckPassword();  // the password has changed meanwhile
+    } else if (is_correct && user != nullptr && !Access::CanSignTokens(*found)) {
+      Finish(ToStatus(Error::kNoLeader));
     } else if (is_correct && user != nullptr) {
       etcdserverpb::AuthenticateResponse response;
       *response.mutable_header() =

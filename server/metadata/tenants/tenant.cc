@@ -83,6 +83,13 @@ v1::TenantRecord Tenant::ToRecord() const {
   return record;
 }
 
+void DrawMissingSecret(Random& random, v1::TenantRecord& record) {
+  constexpr size_t kSecretBytes = 32;
+  while (record.secret().size() < kSecretBytes) {
+    record.mutable_secret()->push_back(static_cast<char>(random.Next()));
+  }
+}
+
 int64_t JumpDistance(int64_t wall_ms) {
   constexpr int64_t kStartOf2025Ms = 1'735'689'600'000;
   constexpr int64_t kRevisionsPerMs = 100;

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "kvorum/v1/record.pb.h"
+#include "server/base/random.h"
 #include "server/metadata/tenants/keyspace.h"
 #include "server/metadata/tenants/tenants_image.h"
 #include "server/metadata/tenants/users.h"
@@ -67,6 +68,9 @@ struct Tenant {
 // Raises the revision of `record` above any that the tenant can have had, and compacts everything.
 // Returns false if a clock was wrong, so that only a fixed distance could be added.
 bool Jump(v1::TenantRecord& record, uint64_t generation, int64_t wall_ms);
+
+// Draws the secret that signs tokens, unless `record` has one. A backup omits it.
+void DrawMissingSecret(Random& random, v1::TenantRecord& record);
 
 // Returns the distance of a jump from the base revision.
 int64_t JumpDistance(int64_t wall_ms);

@@ -79,12 +79,18 @@ void TenantsImage::ChangeTenant(TenantId id, Offset offset, const Change& change
   lease_count += tenant->keyspace.leases().size();
 }
 
-TenantsImage TenantsImage::WithoutHistory() const {
+TenantsImage TenantsImage::ForBackup(bool keeps_secrets) const {
   TenantsImage copy = *this;
   for (const auto& entry : by_id) {
-    copy.ChangeTenant(entry.key, Offset(0), [](Tenant& tenant) {
+    copy.ChangeTenant(entry.key, Offset(0), [&](Tenant& tenant) {
       tenant.open.reset();  // no client has been told of it
       tenant.keyspace.DropHistory();
+      if (!keeps_secrets) {
+        auto settings = std::make_shared<v1::TenantRecord>(*tenant.settings);
+        settings->clear_secret();
+        tenant.settings_hash = EntityHash(v1::MetadataRecord::kTenant, *settings);
+        tenant.settings = std::move(settings);
+      }
     });
   }
   return copy;

@@ -79,8 +79,8 @@ struct TenantsImage {
   // Returns true if a tenant has a port other than the main one.
   bool has_own_ports() const { return by_port.upper_bound(0) != by_port.end(); }
 
-  // Returns the same tenants without their changes and their open revisions, for a backup.
-  TenantsImage WithoutHistory() const;
+  // Returns the same tenants without their changes and their open revisions.
+  TenantsImage ForBackup(bool keeps_secrets) const;
   bool HasOrigins() const;
   // Forgets the times and callers of all revisions, to replay a downgrade below level 12.
   void DropOrigins();

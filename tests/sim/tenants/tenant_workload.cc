@@ -82,8 +82,9 @@ void TenantWorkload::Finish() {
   const GhostBatch& last =
       batches[restored_batches_ + random_.Below(batches.size() - restored_batches_)];
   // A backup has no history, but the log from which a cluster is recovered has.
-  const TenantsImage image =
-      random_.OneIn(1, 2) ? last.image->tenants().WithoutHistory() : last.image->tenants();
+  const TenantsImage image = random_.OneIn(1, 2)
+                                 ? last.image->tenants().ForBackup(/*keeps_secrets=*/true)
+                                 : last.image->tenants();
   TenantBackup& backup = lineage_.backups.emplace_back();
   backup.states = model_.StatesAt(last.batch.end_offset());
   TenantsCursor cursor = image.Records();

@@ -24,7 +24,8 @@ class TenantUpkeepTest : public TenantWorld, private controller::LogAppender {
   // Leads the world's image for `span`, from a fresh start.
   void Lead(Duration span, uint64_t generation = 0) {
     controller::Plan plan(*this, 0, Duration::zero());
-    controller::TenantUpkeep upkeep(plan, room_, generation, kSlice);
+    Random random(1);
+    controller::TenantUpkeep upkeep(plan, room_, random, generation, kSlice);
     Now now{.wall_ms = kStartMs};
     plan.Start(now, Epoch(1), world_.shared_image());
     for (const auto& entry : world_.image().tenants().by_id) {

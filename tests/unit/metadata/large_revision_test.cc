@@ -47,7 +47,7 @@ TEST_F(LargeRevisionTest, NothingShowsUntilTheLastSliceAlsoAcrossSnapshots) {
 
 TEST_F(LargeRevisionTest, ABackupAndADeletedTenantLackIt) {
   OpenDeletion();
-  const auto backup = Reload(WithoutHistories(world_.shared_image()));
+  const auto backup = Reload(ImageForBackup(world_.shared_image()));
   EXPECT_FALSE(backup->tenants().FindByName("app")->open.has_value());
   EXPECT_EQ(backup->tenants().FindByName("app")->keyspace.keys().size(), 100U);
   Limit(1'000'000, 0);

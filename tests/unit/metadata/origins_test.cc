@@ -51,7 +51,7 @@ TEST_F(TenantOriginsTest, SnapshotsKeepThemAndBackupsDoNot) {
   v1::TenantOrigin origin;
   loaded.origins().by_revision().front().value.ToRecord(origin);
   EXPECT_EQ(origin.user() + " " + origin.address(), "User:app 10.0.0.1");
-  const TenantsImage backup = world_.image().tenants().WithoutHistory();
+  const TenantsImage backup = world_.image().tenants().ForBackup(/*keeps_secrets=*/true);
   EXPECT_TRUE(backup.FindByName("app")->keyspace.origins().empty());
   EXPECT_EQ(backup.FindByName("app")->keyspace.oldest_retained(), keyspace().revision());
 }

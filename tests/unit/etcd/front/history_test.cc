@@ -236,7 +236,7 @@ TEST_P(HistoryTest, ABackupHasTheKeysAndLeasesButNoChanges) {
   for (int step = 0; step < 50; ++step) {
     WriteAnything();
   }
-  const auto backup = WithoutHistories(world_.shared_image());
+  const auto backup = ImageForBackup(world_.shared_image());
   const auto loaded = Reload(backup);
   EXPECT_EQ(loaded->StateHash(), backup->StateHash());
   const auto restored = RestoredImage(loaded, RestoredBrokers::kHeldBack, 1'800'000'000).value();
