@@ -10,6 +10,7 @@
 #include "server/commands/tenants/tenant_outcome.h"
 #include "server/commands/tenants/tenant_writes.h"
 #include "server/controller/tenants/record_demand.h"
+#include "server/metadata/tenants/lock_wait.h"
 #include "server/metadata/tenants/work.h"
 
 namespace kvorum::controller {
@@ -36,6 +37,10 @@ void TenantDuty::Start(TimePoint now) {
   for (const auto& [id, tenant] : plan_.latest()->tenants().by_id) {
     leases_.Restart(id);
     upkeep_.Note(now, id);
+    // An earlier leader's clock says nothing about the time that has passed.
+    if (!tenant->Serves(generation_)) {
+      upkeep_.AwaitLockHolders(now, id, tenants::LockWaitOf(*tenant, generation_));
+    }
   }
 }
 
@@ -207,6 +212,14 @@ void TenantDuty::BeforeAppend(Now now, const CommandRequest& command,
   if (!records.empty() && records.front().has_tenant_content()) {
     room_.ExtendReservation(now.now, TenantId(records.front().tenant_content().tenant_id()));
   }
+  if (const auto* close = std::get_if<v1::CloseSessionRequest>(&command);
+      close != nullptr && close->lost_sessions()) {
+    for (const auto& [id, tenant] : plan_.latest()->tenants().by_id) {
+      if (tenant->settings->generation() != generation_) {
+        upkeep_.AwaitLockHolders(now.now, id, Duration::zero());
+      }
+    }
+  }
   if (records.empty() || !records.front().has_tenant()) {
     return;
   }
@@ -214,8 +227,17 @@ void TenantDuty::BeforeAppend(Now now, const CommandRequest& command,
   const tenants::Tenant* before = plan_.latest()->tenants().Find(TenantId(record.id()));
   if (const v1::ImportTenantRequest* import = FindImportBegin(command)) {
     room_.Reserve(now.now, TenantId(record.id()), MemoryAfterImport(record, *import));
+    // The wait of a tenant that does not serve has begun earlier.
+    if (before == nullptr || before->Serves(generation_) ||
+        import->begin().lock_holders_stopped()) {
+      upkeep_.AwaitLockHolders(now.now, TenantId(record.id()),
+                               tenants::LockWaitOfImport(before, generation_, *import));
+    }
   } else if (record.import_id() == 0 || record.state() == v1::TENANT_STATE_DELETING) {
     room_.Release(TenantId(record.id()));
+  }
+  if (record.state() == v1::TENANT_STATE_DELETING) {
+    upkeep_.AwaitLockHolders(now.now, TenantId(record.id()), Duration::zero());
   }
   if (record.state() != v1::TENANT_STATE_SERVING) {
     leases_.Drop(TenantId(record.id()));

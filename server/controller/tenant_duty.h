@@ -46,7 +46,7 @@ class TenantDuty final : public LeaderDuty {
   // Adds the use of memory and disk, and the problems of tenants, to `status`.
   void Describe(Now now, const MetadataImage& image, v1::DataPlaneStatus& status) const {
     DescribeRoom(image, plan_.log().room(), status);
-    DescribeTenantProblems(image.tenants(), generation_, now.wall_ms, status);
+    DescribeTenantProblems(image.tenants(), generation_, now, {upkeep_.lock_waits()}, status);
   }
 
   void Start(TimePoint now) override;

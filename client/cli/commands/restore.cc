@@ -226,8 +226,8 @@ void AddRestoreCommands(CLI::App& app, CommandContext& context) {
   CLI::App* resume = AddVerb(*cluster, context, "resume",
                              "Let brokers and tenants serve after a restore", &Resume, of_resume);
   resume->add_flag("--lock-holders-stopped", of_resume->lock_holders_stopped,
-                   "Grant locks at once. Stop every client that held a lock before the restore or "
-                   "the recovery first");
+                   "Grant locks and serve tenants at once. Stop every client that held a lock "
+                   "before the restore or the recovery first");
   resume->add_flag("--brokers-stopped", of_resume->brokers_stopped,
                    "Open the Kafka listener. Stop all Kafka brokers and copy their log directories "
                    "first");

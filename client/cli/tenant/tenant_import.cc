@@ -7,7 +7,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -74,10 +73,16 @@ class TenantImporter {
     if (!tenant.ok()) {
       return context_.Fail(tenant.error());
     }
+    // That leader would neither wait for the holders of locks nor keep a protected file protected.
+    if (!recreates_ && tenant->stranger_access() == v1::TENANT_STRANGER_ACCESS_UNSPECIFIED) {
+      return context_.Refuse(
+          "the leader is too old to import safely. Upgrade all controllers, and run the command "
+          "again");
+    }
     if (const std::string obstacle = FindObstacle(*tenant); !obstacle.empty()) {
       return context_.Refuse(obstacle, ExitCode::kConflict);
     }
-    if (const std::string problem = ChooseUsers(*tenant); !problem.empty()) {
+    if (const std::string problem = ChooseUsers(); !problem.empty()) {
       return context_.Refuse(problem);
     }
     PrintNotes();
@@ -86,17 +91,11 @@ class TenantImporter {
         !context_.Confirm(loss, args_.is_sure, /*script_needs_yes=*/true)) {
       return ExitCode::kFailed;
     }
-    request_.mutable_begin()->set_revision(snapshot_.revision);
-    request_.mutable_begin()->set_replace(args_.replaces);
-    v1::ImportTenantRequest::Size& size = *request_.mutable_begin()->mutable_size();
-    size.set_bytes(total_bytes_);
-    size.set_key_count(key_count());
-    size.set_lease_count(lease_count());
-    if (!Send()) {
+    if (!SendBegin()) {
       return context_.Fail(error_);
     }
-    const auto locks_end = std::chrono::steady_clock::now() + PlanLockWait(*tenant);
-    if (!context_.dry_run && !(WaitUntilCleared() && SendContent() && SendFinish(locks_end))) {
+    PrintLockWait();
+    if (!context_.dry_run && !(WaitUntilCleared() && SendContent() && SendFinish())) {
       const ExitCode code = context_.Fail(error_);
       context_.err << Format(
           "The import is incomplete, and tenant {} does not serve until one succeeds. Run the "
@@ -138,13 +137,9 @@ class TenantImporter {
   }
 
   // Returns why the file's users cannot be imported, or an empty string.
-  std::string ChooseUsers(const v1::TenantInfo& tenant) {
-    if (!args_.with_users) {
+  std::string ChooseUsers() {
+    if (!args_.with_users || source_.is_backup()) {
       return "";
-    }
-    if (source_.is_backup()) {
-      const bool is_known = tenant.stranger_access() != v1::TENANT_STRANGER_ACCESS_UNSPECIFIED;
-      return is_known || recreates_ ? "" : kOldControllersText;
     }
     Reading<v1::ImportTenantRequest::Users> users = ImportedUsersOf(snapshot_);
     if (!users.value) {
@@ -173,34 +168,19 @@ class TenantImporter {
     return losses.empty() ? "" : fmt::format("this {}", fmt::join(losses, ", and "));
   }
 
-  // Returns for how long a client can still assume that it holds a lock which `begin` has deleted.
-  std::chrono::seconds PlanLockWait(const v1::TenantInfo& before) const {
-    constexpr int64_t kLongestLockSeconds = 300;
-    int64_t seconds = response_.lock_wait_ms() / 1'000;
-    // The leases of a deleted tenant or an interrupted import are gone, so the file's stand in.
-    if (source_.is_backup() && before.state() != v1::TENANT_STATE_SERVING) {
-      for (const etcd_snapshot::Lease& lease : snapshot_.leases) {
-        seconds =
-            std::max(seconds, lease.ttl_seconds > kLongestLockSeconds ? 0 : lease.ttl_seconds);
-      }
-    }
-    if (args_.lock_holders_stopped) {
-      return {};
-    }
-    if (response_.longer_lease_count() > 0) {
+  void PrintLockWait() const {
+    if (response_.longer_lease_count() > 0 && !args_.lock_holders_stopped) {
       context_.err << Format(
           "note: the import does not wait for {} with keys and a time to live "
           "above five minutes. Restart their holders if those are locks\n",
           TenantCountText(response_.longer_lease_count(), "lease"));
     }
-    if (seconds > 0) {
+    if (response_.lock_wait_ms() > 0) {
       context_.err << Format(
-          "The tenant serves again in {} s at the earliest, when the holders of "
-          "its locks have noticed their loss. --lock-holders-stopped skips "
-          "that wait.\n",
-          seconds);
+          "The import {} up to {} s, until the holders of the tenant's locks have noticed their "
+          "loss. --lock-holders-stopped skips that wait.\n",
+          context_.dry_run ? "would wait" : "waits", response_.lock_wait_ms() / 1'000);
     }
-    return std::chrono::seconds(seconds);
   }
 
   // Returns the reason why the file does not fit the tenant, or an empty string.
@@ -294,10 +274,28 @@ class TenantImporter {
     return answer.ok();
   }
 
+  bool SendBegin() {
+    v1::ImportTenantRequest::Begin& begin = *request_.mutable_begin();
+    begin.set_revision(snapshot_.revision);
+    begin.set_replace(args_.replaces);
+    begin.set_lock_holders_stopped(args_.lock_holders_stopped);
+    begin.mutable_size()->set_bytes(total_bytes_);
+    begin.mutable_size()->set_key_count(key_count());
+    begin.mutable_size()->set_lease_count(lease_count());
+    std::set<int64_t> ttls;
+    for (const etcd_snapshot::Lease& lease : snapshot_.leases) {
+      ttls.insert(lease.ttl_seconds);
+    }
+    begin.mutable_lease_seconds()->Add(ttls.begin(), ttls.end());
+    return Send();
+  }
+
   // Waits while the leader removes the old content. Only a lack of progress counts as a timeout.
+  // A new leader waits for the holders of locks again, so the timeout has room for that.
   bool WaitUntilCleared() {
     using std::chrono::steady_clock;
-    auto deadline = steady_clock::now() + context_.timeout;
+    const auto timeout = context_.timeout + 2 * std::chrono::milliseconds(response_.lock_wait_ms());
+    auto deadline = steady_clock::now() + timeout;
     for (int64_t remaining = -1; steady_clock::now() < deadline;) {
       const Result<v1::TenantInfo> tenant = FindTenant(context_, args_.name);
       if (!tenant.ok()) {
@@ -310,7 +308,7 @@ class TenantImporter {
       const int64_t now_remaining =
           tenant->bytes() + tenant->history_bytes() + tenant->lease_count();
       if (std::exchange(remaining, now_remaining) != now_remaining) {
-        deadline = steady_clock::now() + context_.timeout;
+        deadline = steady_clock::now() + timeout;
       }
       context_.endpoints->Pause(steady_clock::now() + std::chrono::milliseconds(50));
     }
@@ -363,8 +361,7 @@ class TenantImporter {
     return Flush();
   }
 
-  bool SendFinish(std::chrono::steady_clock::time_point not_before) {
-    std::this_thread::sleep_until(not_before);
+  bool SendFinish() {
     request_.mutable_finish()->set_key_count(key_count());
     request_.mutable_finish()->set_lease_count(lease_count());
     return Send();

@@ -40,6 +40,16 @@ void AddOpenTenant(const std::string& name, v1::HealthReport& report) {
              report);
 }
 
+void AddLockWait(const TenantProblem& problem, v1::HealthReport& report) {
+  AddProblem(Kind::kLocksWaiting, Severity::kWarning,
+             fmt::format("Tenant {} does not serve for another {} s, because a client may still "
+                         "hold a lock from before the restore, the recovery or the import.",
+                         problem.name(), problem.seconds()),
+             "Wait, or stop all such holders and add --lock-holders-stopped to `kvorumctl cluster "
+             "resume` or to the import.",
+             report);
+}
+
 void AddTenantProblem(const TenantProblem& problem, v1::HealthReport& report) {
   const std::string& name = problem.name();
   switch (problem.cause()) {
@@ -88,6 +98,9 @@ void AddTenantProblem(const TenantProblem& problem, v1::HealthReport& report) {
       break;
     case TenantProblem::CAUSE_OPEN:
       AddOpenTenant(name, report);
+      break;
+    case TenantProblem::CAUSE_LOCK_WAIT:
+      AddLockWait(problem, report);
       break;
     default:  // from a newer release
       break;

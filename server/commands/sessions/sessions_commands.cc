@@ -14,6 +14,7 @@
 #include "server/commands/sessions/locks.h"
 #include "server/metadata/common/request_checks.h"
 #include "server/metadata/restored_image.h"
+#include "server/metadata/tenants/lock_wait.h"
 
 namespace kvorum {
 namespace {
@@ -94,7 +95,8 @@ absl::StatusOr<CommandResult<v1::CloseSessionResponse>> Execute(
     if (!request.session_id().empty()) {
       return InvalidRequest("session_id and lost_sessions exclude each other; set one of them");
     }
-    if (MayHaveLostLocks(context.image, context.generation)) {
+    if (MayHaveLostLocks(context.image, context.generation) ||
+        tenants::HasTenantOfOtherGeneration(context.image.tenants(), context.generation)) {
       result.records.push_back(EndLockWait(context));
       result.response.set_was_open(true);
     }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <memory>
 #include <utility>
 
@@ -15,6 +16,7 @@
 #include "server/commands/tenants/tenant_ports.h"
 #include "server/commands/tenants/tenant_writes.h"
 #include "server/commands/tenants/tenants_commands.h"
+#include "server/metadata/tenants/lock_wait.h"
 
 namespace kvorum {
 namespace {
@@ -27,7 +29,7 @@ constexpr size_t kMaxImportBytes = size_t{3584} << 10;
 constexpr int64_t kMaxImportedRevision = int64_t{1} << 60;
 
 absl::StatusOr<v1::TenantRecord> BeginTenantImport(const tenants::Tenant& tenant,
-                                                   const ImportStep& request) {
+                                                   const ImportStep& request, bool waits) {
   const int64_t revision = request.begin().revision();
   if (revision < 1 || revision > kMaxImportedRevision) {
     return InvalidRequest(fmt::format("the file's revision is {}; it must be 1 to {}", revision,
@@ -41,7 +43,8 @@ absl::StatusOr<v1::TenantRecord> BeginTenantImport(const tenants::Tenant& tenant
                     request.name(), keyspace.keys().size(), keyspace.leases().size()));
   }
   v1::TenantRecord record = tenant.ToRecord();
-  record.set_state(keyspace.empty() ? v1::TENANT_STATE_IMPORTING : v1::TENANT_STATE_CLEARING);
+  record.set_state(keyspace.empty() && !waits ? v1::TENANT_STATE_IMPORTING
+                                              : v1::TENANT_STATE_CLEARING);
   record.set_import_id(request.import_id());
   record.set_import_revision(revision);
   record.set_change("begin an import");
@@ -107,6 +110,9 @@ absl::StatusOr<v1::TenantContentRecord> LoadTenantImport(const CommandContext& c
   v1::TenantContentRecord record;
   record.set_tenant_id(tenant.id().value());
   *record.mutable_leases() = content.leases();
+  for (v1::TenantLeaseRecord& lease : *record.mutable_leases()) {
+    lease.clear_is_longest();
+  }
   tenants::Keyspace with_leases = tenant.keyspace;
   with_leases.Load(record, context.next_offset);
   KVORUM_RETURN_IF_ERROR(CheckImportedKeys(*tenant.settings, with_leases, content));
@@ -171,7 +177,12 @@ absl::StatusOr<tenants::Tenant> RecreateTenant(const CommandContext& context,
   v1::TenantRecord& record = *created.records.front().mutable_tenant();
   // With another base, the jump could end below revisions that the tenant's clients have seen.
   record.set_base_revision(std::clamp<int64_t>(saved.base_revision(), 0, kMaxImportedRevision));
-  return tenants::Tenant{.settings = std::make_shared<v1::TenantRecord>(std::move(record))};
+  tenants::Tenant tenant{.settings = std::make_shared<v1::TenantRecord>(std::move(record))};
+  if (context.image.features().has_tenant_protection()) {
+    tenant.longest_lease_seconds =
+        tenants::LockWaitOfImport(nullptr, context.generation, request).count();
+  }
+  return tenant;
 }
 
 // Gives `record` the users that the import brings, and checks who can then reach the keys.
@@ -190,20 +201,6 @@ absl::Status SettleImportedAccess(const MetadataImage& image, const ImportStep& 
       image,
       {.allows_anonymous = request.allow_anonymous(), .of_file = request.file_stranger_access()},
       before, record);
-}
-
-void DescribeLockWait(const tenants::Keyspace& keyspace, v1::ImportTenantResponse& response) {
-  constexpr int64_t kLongestLockSeconds = 300;  // Kubernetes' events have an hour
-  for (const auto& [id, lease] : keyspace.leases()) {
-    if (lease.keys.empty()) {
-      continue;
-    }
-    if (lease.ttl_seconds > kLongestLockSeconds) {
-      response.set_longer_lease_count(response.longer_lease_count() + 1);
-    } else {
-      response.set_lock_wait_ms(std::max(response.lock_wait_ms(), lease.ttl_seconds * 1'000));
-    }
-  }
 }
 
 }  // namespace
@@ -225,8 +222,12 @@ absl::StatusOr<CommandResult<v1::ImportTenantResponse>> Execute(
   CommandResult<v1::ImportTenantResponse> result;
   v1::MetadataRecord& record = result.records.emplace_back();
   if (request.has_begin()) {
-    KVORUM_ASSIGN_OR_RETURN(*record.mutable_tenant(), BeginTenantImport(*tenant, request));
-    DescribeLockWait(tenant->keyspace, result.response);
+    const std::chrono::milliseconds wait =
+        tenants::LockWaitOfImport(recreates ? nullptr : tenant, context.generation, request);
+    KVORUM_ASSIGN_OR_RETURN(*record.mutable_tenant(),
+                            BeginTenantImport(*tenant, request, /*waits=*/wait.count() > 0));
+    result.response.set_lock_wait_ms(wait.count());
+    result.response.set_longer_lease_count(tenants::CountLongerLeases(tenant->keyspace));
   } else if (tenant->settings->state() != v1::TENANT_STATE_IMPORTING ||
              tenant->settings->import_id() != request.import_id()) {
     return InvalidRequest(

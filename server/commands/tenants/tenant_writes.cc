@@ -7,6 +7,7 @@
 #include "server/commands/tenants/auth_changes.h"
 #include "server/commands/tenants/tenant_ports.h"
 #include "server/metadata/common/record_visit.h"
+#include "server/metadata/tenants/lock_wait.h"
 #include "server/metadata/tenants/work.h"
 
 namespace kvorum::tenants {
@@ -29,14 +30,14 @@ WriteDecision DecideCompaction(const Tenant& tenant, Revision revision) {
   return decision;
 }
 
-WriteDecision DecideGrant(const TenantsImage& image, const Tenant& tenant,
+WriteDecision DecideGrant(const MetadataImage& image, const Tenant& tenant,
                           const v1::TenantLeaseRecord& grant) {
   const Keyspace::Leases& leases = tenant.keyspace.leases();
   if (grant.lease_id() == 0 || leases.Contains(LeaseId(grant.lease_id()))) {
     return {v1::TENANT_ERROR_LEASE_EXISTS};
   }
   if (std::cmp_greater_equal(leases.size(), tenant.settings->max_leases()) ||
-      image.lease_count >= kMaxLeasesOfCluster) {
+      image.tenants().lease_count >= kMaxLeasesOfCluster) {
     return {v1::TENANT_ERROR_TOO_MANY_LEASES};
   }
   WriteDecision decision;
@@ -45,6 +46,9 @@ WriteDecision DecideGrant(const TenantsImage& image, const Tenant& tenant,
   record.set_tenant_id(tenant.id().value());
   record.set_lease_id(grant.lease_id());
   record.set_ttl_seconds(std::clamp(grant.ttl_seconds(), kMinLeaseSeconds, kMaxLeaseSeconds));
+  record.set_is_longest(record.ttl_seconds() > tenant.longest_lease_seconds &&
+                        record.ttl_seconds() <= kLongestLockSeconds &&
+                        image.features().has_tenant_protection());
   return decision;
 }
 
@@ -121,7 +125,7 @@ WriteDecision DecideWrite(const MetadataImage& image, uint64_t generation, int32
     case v1::TenantWrite::kCompactRevision:
       return DecideCompaction(*tenant, Revision(write.compact_revision()));
     case v1::TenantWrite::kGrant:
-      return DecideGrant(image.tenants(), *tenant, write.grant());
+      return DecideGrant(image, *tenant, write.grant());
     case v1::TenantWrite::kRevokeLease:
       return DecideLeaseEnd(*tenant, LeaseId(write.revoke_lease()), slice);
     case v1::TenantWrite::kAuth:

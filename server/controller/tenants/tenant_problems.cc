@@ -1,6 +1,7 @@
 #include "server/controller/tenants/tenant_problems.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <functional>
 #include <map>
@@ -36,19 +37,25 @@ bool IsHistoryShort(const tenants::Tenant& tenant, int64_t wall_ms) {
 
 }  // namespace
 
-void DescribeTenantProblems(const TenantsImage& image, uint64_t generation, int64_t wall_ms,
-                            v1::DataPlaneStatus& status) {
+void DescribeTenantProblems(const TenantsImage& image, uint64_t generation, Now now,
+                            const TenantTimes& times, v1::DataPlaneStatus& status) {
   std::map<TenantProblem::Cause, std::vector<TenantProblem>> by_cause;
   status.set_tenant_count(static_cast<int32_t>(image.by_name.size()));
   for (const auto& entry : image.by_name) {
     const tenants::Tenant& tenant = *image.Find(entry.value);
     const v1::TenantRecord& settings = *tenant.settings;
-    const auto add = [&](TenantProblem::Cause cause, int64_t percent) {
+    const auto add = [&](TenantProblem::Cause cause, int64_t percent, int64_t seconds = 0) {
       TenantProblem& problem = by_cause[cause].emplace_back();
       problem.set_name(settings.name());
       problem.set_cause(cause);
       problem.set_percent(percent);
+      problem.set_seconds(seconds);
     };
+    if (const auto wait = times.lock_waits.find(tenant.id());
+        wait != times.lock_waits.end() && wait->second > now.now) {
+      add(TenantProblem::CAUSE_LOCK_WAIT, 0,
+          std::chrono::ceil<std::chrono::seconds>(wait->second - now.now).count());
+    }
     if (settings.state() != v1::TENANT_STATE_SERVING) {
       add(TenantProblem::CAUSE_IMPORT, 0);
       continue;
@@ -65,7 +72,7 @@ void DescribeTenantProblems(const TenantsImage& image, uint64_t generation, int6
         leases >= kFillingTenantPercent) {
       add(TenantProblem::CAUSE_LEASES, leases);
     }
-    if (IsHistoryShort(tenant, wall_ms)) {
+    if (IsHistoryShort(tenant, now.wall_ms)) {
       add(TenantProblem::CAUSE_HISTORY,
           PercentOfLimit(tenant.keyspace.history_bytes(), settings.max_history_bytes()));
     }

@@ -1,14 +1,21 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 
 #include "kvorum/v1/quorum.pb.h"
+#include "server/base/time.h"
 #include "server/metadata/tenants/tenants_image.h"
 
 namespace kvorum::controller {
 
+// The times of tenants that are not part of the metadata.
+struct TenantTimes {
+  std::map<TenantId, TimePoint> lock_waits = {};  // when each ends
+};
+
 // Adds the numbers of tenants to `status`, and the tenants that need an operator.
-void DescribeTenantProblems(const TenantsImage& image, uint64_t generation, int64_t wall_ms,
-                            v1::DataPlaneStatus& status);
+void DescribeTenantProblems(const TenantsImage& image, uint64_t generation, Now now,
+                            const TenantTimes& times, v1::DataPlaneStatus& status);
 
 }  // namespace kvorum::controller

@@ -47,7 +47,13 @@ void TenantUpkeep::NoteWrite(TimePoint now, TenantId id) {
   Note(tenant != nullptr && tenant->open.has_value() ? now : now + kVisitInterval, id);
 }
 
+void TenantUpkeep::AwaitLockHolders(TimePoint now, TenantId id, Duration wait) {
+  lock_waits_[id] = now + wait;
+  Note(now, id);
+}
+
 void TenantUpkeep::Clear() {
+  lock_waits_.clear();
   appended_end_ = Offset(0);
   visits_ = {};
   ages_.clear();
@@ -62,6 +68,13 @@ void TenantUpkeep::HandleTimer(Now now) {
     }
     visits_.Remove(*id);
     const Tenant* tenant = plan_.latest()->tenants().Find(*id);
+    if (const auto wait = lock_waits_.find(*id); wait != lock_waits_.end()) {
+      if (now.now < wait->second && tenant != nullptr && !tenant->Serves(generation_)) {
+        visits_.Set(*id, wait->second);
+        continue;
+      }
+      lock_waits_.erase(wait);
+    }
     if (tenant == nullptr) {
       ages_.erase(*id);
       continue;

@@ -24,13 +24,18 @@ class TenantUpkeep {
   static constexpr Duration kVisitInterval = std::chrono::milliseconds(250);
 
   // One record applies or drops about `slice` changes.
-  TenantUpkeep(Plan& plan, const TenantRoom& room, Random& random, uint64_t generation, int32_t slice)
+  TenantUpkeep(Plan& plan, const TenantRoom& room, Random& random, uint64_t generation,
+               int32_t slice)
       : plan_(plan), room_(room), random_(random), generation_(generation), slice_(slice) {}
 
   // Schedules a visit of the tenant, unless one is scheduled.
   void Note(TimePoint due, TenantId id);
   // Schedules the visit that a write of the tenant needs.
   void NoteWrite(TimePoint now, TenantId id);
+  // Keeps the tenant from jumping and from being emptied for `wait`, which replaces an earlier one.
+  void AwaitLockHolders(TimePoint now, TenantId id, Duration wait);
+  // The ends of those waits. Some can be in the past.
+  const std::map<TenantId, TimePoint>& lock_waits() const { return lock_waits_; }
   void Clear();
 
   // Visits the tenants that are due, until it has appended about one slice. The next slice waits
@@ -64,6 +69,7 @@ class TenantUpkeep {
   Offset appended_end_;
   Deadlines<TenantId> visits_;
   std::map<TenantId, Ages> ages_;
+  std::map<TenantId, TimePoint> lock_waits_;
 };
 
 }  // namespace kvorum::controller
