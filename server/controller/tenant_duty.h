@@ -3,6 +3,8 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -46,7 +48,12 @@ class TenantDuty final : public LeaderDuty {
   // Adds the use of memory and disk, and the problems of tenants, to `status`.
   void Describe(Now now, const MetadataImage& image, v1::DataPlaneStatus& status) const {
     DescribeRoom(image, plan_.log().room(), status);
-    DescribeTenantProblems(image.tenants(), generation_, now, {upkeep_.lock_waits()}, status);
+    DescribeTenantProblems(image.tenants(), generation_, now,
+                           {upkeep_.lock_waits(), ca_expiries_ms_}, status);
+  }
+  // The etcd listener reports these, because it parses the certificates. See TenantTimes.
+  void SetCaExpiries(std::map<std::string, int64_t> expiries_ms) {
+    ca_expiries_ms_ = std::move(expiries_ms);
   }
 
   void Start(TimePoint now) override;
@@ -88,6 +95,7 @@ class TenantDuty final : public LeaderDuty {
   TenantLeases leases_;
   TenantUpkeep upkeep_;
   std::map<uint64_t, Sender> senders_;  // by process, in this epoch
+  std::map<std::string, int64_t> ca_expiries_ms_;
 };
 
 }  // namespace kvorum::controller

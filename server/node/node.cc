@@ -10,6 +10,7 @@
 #include "server/base/mutants.h"
 #include "server/commands/tenants/tenant_credentials.h"
 #include "server/controller/balance_driver.h"
+#include "server/controller/tenant_duty.h"
 #include "server/node/control_codec.h"
 #include "server/node/node_appender.h"
 
@@ -431,6 +432,10 @@ void Node::EndTurn(Now now) {
       ports_.feed.OnFreshness(*freshness);
     }
   }
+}
+
+void Node::SetTenantCaExpiries(std::map<std::string, int64_t> expiries_ms) {
+  controller_.tenants().SetCaExpiries(std::move(expiries_ms));
 }
 
 }  // namespace kvorum

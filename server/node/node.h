@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -150,6 +151,8 @@ class Node {
   const DiskSpaceMonitor& disk_space() const { return disk_space_; }
   // Returns the part of this node's memory for data that the committed image leaves free.
   int64_t SpareMemory() const;
+  // Stores when the first client CA of each tenant expires, in Unix milliseconds, for the status.
+  void SetTenantCaExpiries(std::map<std::string, int64_t> expiries_ms);
   // Returns true if this node is the leader and rejects writes that grow the metadata.
   bool is_read_only() const;
   const controller::ActiveController& active_controller() const { return controller_; }

@@ -62,6 +62,7 @@ enum class Kind {
   kTenantHistoryShort,
   kTenantSharesPort,
   kTenantOpen,
+  kTenantCaExpiring,
   kBrokersRefused,
   kLocksWaiting,
 };
@@ -108,6 +109,7 @@ inline constexpr auto kKindNames = std::to_array<std::string_view>({"no_leader",
                                                                     "tenant_history_short",
                                                                     "tenant_shares_port",
                                                                     "tenant_open",
+                                                                    "tenant_ca_expiring",
                                                                     "brokers_refused",
                                                                     "locks_waiting"});
 static_assert(kKindNames.size() == static_cast<size_t>(Kind::kLocksWaiting) + 1);

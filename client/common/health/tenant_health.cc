@@ -50,6 +50,21 @@ void AddLockWait(const TenantProblem& problem, v1::HealthReport& report) {
              report);
 }
 
+void AddExpiringCa(const TenantProblem& problem, v1::HealthReport& report) {
+  AddProblem(Kind::kTenantCaExpiring, Severity::kWarning,
+             problem.seconds() > 0
+                 ? fmt::format("A client CA of tenant {} expires in {} h. Its certificates are "
+                               "refused from then on.",
+                               problem.name(), (problem.seconds() + 3'599) / 3'600)
+                 : fmt::format("A client CA of tenant {} has expired, so its certificates are "
+                               "refused.",
+                               problem.name()),
+             fmt::format("Run `kvorumctl tenant alter {} --client-ca FILE` with the old and the "
+                         "new CA, renew the clients' certificates, and then remove the old CA.",
+                         problem.name()),
+             report);
+}
+
 void AddTenantProblem(const TenantProblem& problem, v1::HealthReport& report) {
   const std::string& name = problem.name();
   switch (problem.cause()) {
@@ -101,6 +116,9 @@ void AddTenantProblem(const TenantProblem& problem, v1::HealthReport& report) {
       break;
     case TenantProblem::CAUSE_LOCK_WAIT:
       AddLockWait(problem, report);
+      break;
+    case TenantProblem::CAUSE_CA_EXPIRY:
+      AddExpiringCa(problem, report);
       break;
     default:  // from a newer release
       break;

@@ -18,8 +18,9 @@ namespace {
 
 using TenantProblem = v1::DataPlaneStatus::TenantProblem;
 
-// The alerts use the same threshold.
+// The alerts use the same thresholds.
 constexpr int64_t kFillingTenantPercent = 80;
+constexpr int64_t kExpiringCaMs = int64_t{7} * 24 * 3'600'000;
 constexpr size_t kMaxTenantsPerCause = 10;
 
 int64_t PercentOfLimit(int64_t used, int64_t limit) {
@@ -55,6 +56,10 @@ void DescribeTenantProblems(const TenantsImage& image, uint64_t generation, Now 
         wait != times.lock_waits.end() && wait->second > now.now) {
       add(TenantProblem::CAUSE_LOCK_WAIT, 0,
           std::chrono::ceil<std::chrono::seconds>(wait->second - now.now).count());
+    }
+    if (const auto ca = times.ca_expiries_ms.find(settings.name());
+        ca != times.ca_expiries_ms.end() && ca->second - now.wall_ms < kExpiringCaMs) {
+      add(TenantProblem::CAUSE_CA_EXPIRY, 0, (ca->second - now.wall_ms) / 1'000);
     }
     if (settings.state() != v1::TENANT_STATE_SERVING) {
       add(TenantProblem::CAUSE_IMPORT, 0);

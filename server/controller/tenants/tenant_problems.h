@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <string>
 
 #include "kvorum/v1/quorum.pb.h"
 #include "server/base/time.h"
@@ -12,6 +13,8 @@ namespace kvorum::controller {
 // The times of tenants that are not part of the metadata.
 struct TenantTimes {
   std::map<TenantId, TimePoint> lock_waits = {};  // when each ends
+  // When the first client CA of each tenant expires, in Unix milliseconds, by name.
+  std::map<std::string, int64_t> ca_expiries_ms = {};
 };
 
 // Adds the numbers of tenants to `status`, and the tenants that need an operator.

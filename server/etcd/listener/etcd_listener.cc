@@ -125,7 +125,13 @@ class EtcdListener::Loop final : public CommitListener, private Backend, private
 
   void Refresh() {
     RunAfter(std::chrono::seconds(1), [this] { Refresh(); });
-    OnNode([this](const Node& node, Now) {
+    auto ca_expiries = ports_->DescribeCaExpiries();
+    std::map<std::string, int64_t> ca_expiries_ms;
+    for (const auto& [name, expiry] : ca_expiries) {
+      ca_expiries_ms[name] = expiry.time_since_epoch() / std::chrono::milliseconds(1);
+    }
+    OnNode([this, ca_expiries_ms = std::move(ca_expiries_ms)](Node& node, Now) mutable {
+      node.SetTenantCaExpiries(std::move(ca_expiries_ms));
       Voters voters;
       for (const auto& [id, voter] : node.core().voters().voters()) {
         voters.ids.push_back(id);
@@ -136,7 +142,6 @@ class EtcdListener::Loop final : public CommitListener, private Backend, private
     ports_->Retry();
     ports_->Update(front_.member());
     std::vector<TenantActivity> activity = front_.DescribeTenants();
-    auto ca_expiries = ports_->DescribeCaExpiries();
     const MutexLock lock(mutex_);
     activity_.swap(activity);
     ca_expiries_.swap(ca_expiries);
