@@ -48,13 +48,13 @@ int32_t MinMetadataLevel(const v1::MetadataRecord& record) {
   return TraitsOf(record.record_case()).since;
 }
 
-absl::Status CheckLevelAllows(const std::vector<v1::MetadataRecord>& records, int32_t level,
-                              LevelOfRecord level_of) {
+absl::Status CheckLevelAllows(const std::vector<v1::MetadataRecord>& records, int32_t level) {
   for (const v1::MetadataRecord& record : records) {
     if (record.feature_level().name() == kMetadataVersionFeature) {
       level = record.feature_level().level();
     }
-    if (const int32_t needed = level_of(record); needed > std::max(level, kMinMetadataLevel)) {
+    if (const int32_t needed = MinMetadataLevel(record);
+        needed > std::max(level, kMinMetadataLevel)) {
       return MakeError(
           ErrorReason::UNSUPPORTED_VERSION,
           fmt::format("the request needs {} {} but {} is finalized; upgrade all controllers and "

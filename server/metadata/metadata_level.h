@@ -34,12 +34,9 @@ struct VoterLevels {
 // field of an existing record here.
 int32_t MinMetadataLevel(const v1::MetadataRecord& record);
 
-using LevelOfRecord = int32_t (*)(const v1::MetadataRecord&);
-
 // Returns UNSUPPORTED_VERSION if a record needs more than `level`, or than the level that an
-// earlier one of `records` sets. Tests replace `level_of` to model the records of a later level.
-absl::Status CheckLevelAllows(const std::vector<v1::MetadataRecord>& records, int32_t level,
-                              LevelOfRecord level_of = &MinMetadataLevel);
+// earlier one of `records` sets.
+absl::Status CheckLevelAllows(const std::vector<v1::MetadataRecord>& records, int32_t level);
 
 // Returns the lowest writable level that can hold `image`. A downgrade must not go below it.
 int32_t MetadataLevelInUse(const MetadataImage& image);

@@ -144,6 +144,8 @@ constexpr std::array<std::string_view, kMarkCount> kNames = {
     "range_unchanged",
     "entry_expired",
     "broker_removed",
+    "metadata_level_raised",
+    "metadata_level_lowered",
     "feature_raised",
     "feature_lowered",
     "leader_elected",

@@ -150,6 +150,8 @@ enum class Mark : size_t {
   kRangeUnchanged,
   kEntryExpired,
   kBrokerRemoved,
+  kMetadataLevelRaised,
+  kMetadataLevelLowered,
   kFeatureRaised,
   kFeatureLowered,
   kLeaderElected,

@@ -213,7 +213,7 @@ SimOptions DrawOptions(uint64_t seed, Duration fault_phase, bool kafka) {
   options.bootstrap_metadata_level =
       random.OneIn(3, 4)
           ? kMaxMetadataLevel
-          : static_cast<int32_t>(random.Between(kMinMetadataLevel, kMaxMetadataLevel));
+          : static_cast<int32_t>(random.Between(kMinMetadataLevel, kMaxMetadataLevel - 1));
   options.lock_clients = seed % 4 == 2 ? 3 : 0;
   DrawSubscribers(options);
   DrawWaitsAndLists(options);

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "server/base/errors.h"
+#include "server/base/mutants.h"
 #include "server/base/status_macros.h"
 #include "server/commands/common/item_status.h"
 #include "server/commands/features/kafka_levels.h"
@@ -112,7 +113,9 @@ absl::Status CheckMetadataLevel(const CommandContext& context, const FeatureItem
       return InvalidUpdate(fmt::format(
           "'{}' has no unsafe downgrade, it would lose metadata; use SAFE_DOWNGRADE", item.name()));
     }
-    if (const int32_t in_use = MetadataLevelInUse(context.image); item.level() < in_use) {
+    int32_t in_use = MetadataLevelInUse(context.image);
+    KVORUM_MUTANT(DowngradeLoses, in_use = kMinMetadataLevel);
+    if (item.level() < in_use) {
       return InvalidUpdate(fmt::format(
           "'{}' {} would lose metadata that only level {} has ({}); delete it, or "
           "cancel them, first",

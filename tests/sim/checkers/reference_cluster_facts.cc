@@ -52,7 +52,9 @@ void ReferenceCluster::UpdateFeatures(const v1::UpdateFeaturesRequest& request) 
     }
     if (item.level() != before) {
       features_[item.name()] = item.level();
-      log_.Hit(item.level() > before ? Mark::kFeatureRaised : Mark::kFeatureLowered);
+      const bool is_up = item.level() > before;
+      log_.Hit(is_metadata ? (is_up ? Mark::kMetadataLevelRaised : Mark::kMetadataLevelLowered)
+                           : (is_up ? Mark::kFeatureRaised : Mark::kFeatureLowered));
     }
   }
   std::erase_if(features_, [](const auto& feature) { return feature.second == 0; });

@@ -251,17 +251,14 @@ TEST_F(FeaturesTest, ABrokersFeaturesAreStoredByName) {
 
 TEST(MetadataLevelTest, RecordsAreRefusedBelowTheirLevel) {
   v1::MetadataRecord tenant;
-  tenant.mutable_tenant()->set_name("app");
+  tenant.mutable_tenant()->set_is_open_confirmed(true);
   constexpr int32_t kNext = kMinMetadataLevel + 1;
-  const LevelOfRecord level_of = [](const v1::MetadataRecord& record) {
-    return record.has_tenant() ? kNext : kMinMetadataLevel;
-  };
-  EXPECT_THAT(CheckLevelAllows({tenant}, kMinMetadataLevel, level_of),
+  EXPECT_THAT(CheckLevelAllows({tenant}, kMinMetadataLevel),
               HasReason(ErrorReason::UNSUPPORTED_VERSION));
-  EXPECT_TRUE(CheckLevelAllows({tenant}, kNext, level_of).ok());
+  EXPECT_TRUE(CheckLevelAllows({tenant}, kNext).ok());
   std::vector<v1::MetadataRecord> records = BootstrapRecords(kNext);
   records.push_back(tenant);
-  EXPECT_TRUE(CheckLevelAllows(records, kMinMetadataLevel, level_of).ok())
+  EXPECT_TRUE(CheckLevelAllows(records, kMinMetadataLevel).ok())
       << "an earlier record raises the level";
 }
 
