@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "server/base/errors.h"
+#include "server/base/mutants.h"
 #include "server/metadata/restored_image.h"
 #include "server/metadata/tenants/tenant.h"
 
@@ -12,6 +13,8 @@ namespace kvorum {
 
 bool IsHeldUntilResume(const MetadataImage& image, const v1::TenantRecord& tenant,
                        uint64_t generation) {
+  KVORUM_MUTANT(AnonymousTenantNotHeld,
+                generation = HasCredential(tenant) ? generation : tenant.generation());
   return tenant.generation() != generation && AwaitsResume(image.provenance(), image.configs());
 }
 

@@ -12,7 +12,6 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "client/common/scram/scram.h"
-#include "server/base/mutants.h"
 #include "server/base/status_macros.h"
 #include "server/etcd/api/errors.h"
 #include "server/metadata/tenants/permissions.h"
@@ -69,7 +68,6 @@ std::string ClaimedPrincipalOf(const std::string& token) {
 }
 
 bool Access::CanSignTokens(const tenants::Tenant& tenant) {
-  KVORUM_MUTANT(EmptySecretSigns, return true);
   return !tenant.settings->secret().empty();
 }
 

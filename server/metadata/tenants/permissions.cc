@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 
+#include "server/base/mutants.h"
 #include "server/metadata/acls/caller.h"
 
 namespace kvorum::tenants {
@@ -68,6 +69,7 @@ v1::TenantError CheckAccess(const AclsImage& acls, const Tenant* tenant, uint64_
 }
 
 bool IsRouteCurrent(const Tenant& tenant, const v1::TenantRoute& route) {
+  KVORUM_MUTANT(LeaderIgnoresPort, return true);
   return IsServedOn(tenant, route.port()) &&
          (route.requires_certificate() || !tenant.settings->requires_certificate());
 }

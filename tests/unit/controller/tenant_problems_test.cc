@@ -17,8 +17,8 @@ class TenantProblemsTest : public TenantWorld {
  protected:
   v1::HealthReport Assess() const {
     v1::DataPlaneStatus status;
-    controller::DescribeTenantProblems(world_.image().tenants(), /*generation=*/0, wall_ms_,
-                                       status);
+    controller::DescribeTenantProblems(world_.image().tenants(), /*generation=*/0,
+                                       Now{.wall_ms = wall_ms_}, {}, status);
     v1::HealthReport report;
     health::AssessDataPlane(status, report);
     return report;
