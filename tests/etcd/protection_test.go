@@ -12,6 +12,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
 	"kvorum.invalid/kvorum.git/tests/etcd/cluster"
 )
@@ -35,12 +37,14 @@ func TestAProtectedTenantMovesIntoAProtectedEtcd(t *testing.T) {
 	changeTenant(c, "bind", cluster.Tenant, "--principal=User:reader", "--read-only", passwordFlag(c, "reader"))
 
 	file := filepath.Join(c.Dir, "export.db")
-	requireCtl(t, c, 0, "passwords of reader, shop\\.", "tenant", "export", cluster.Tenant, file,
+	changeTenant(c, "bind", cluster.Tenant, "--principal=User:long", "--password-file", c.File("long", strings.Repeat("x", 73)))
+	requireCtl(t, c, 0, "lacks the passwords of User:long\\.", "tenant", "describe", cluster.Tenant)
+	requireCtl(t, c, 0, "passwords of long\\.", "tenant", "export", cluster.Tenant, file,
 		"--root-password-file", c.File("root", passwordOf("root")))
 	etcd := startFromProtected(t, file)
+	requireError(t, failure(etcd.Client(clientv3.Config{}).Authenticate(ctx, "long", "")), rpctypes.ErrAuthFailed)
+	ok(logIn(etcd, "root").UserDelete(ctx, "long"))(t)
 	for _, user := range []string{"shop", "reader"} {
-		requireError(t, failure(etcd.Client(clientv3.Config{}).Authenticate(ctx, user, "")), rpctypes.ErrAuthFailed)
-		ok(logIn(etcd, "root").UserChangePassword(ctx, user, passwordOf(user)))(t)
 		requireEqual(t, "the value", string(ok(logIn(etcd, user).Get(ctx, "/shop/key"))(t).Kvs[0].Value), "private")
 		requireError(t, failure(logIn(etcd, user).Put(ctx, "/other", "")), rpctypes.ErrPermissionDenied)
 	}
@@ -89,6 +93,12 @@ func TestATenantsAuthoritiesRotateAndReturnFromABackup(t *testing.T) {
 		}
 		return nil
 	})
+	cluster.Eventually(t, "the status has the CA's expiry", func() error {
+		if text, _ := c.CtlCommand("status").CombinedOutput(); !strings.Contains(string(text), "CA of tenant kube expires in 1 h") {
+			return fmt.Errorf("it is %s", text)
+		}
+		return nil
+	})
 
 	backup := filepath.Join(c.Dir, "backup")
 	c.Backup(backup)
@@ -106,7 +116,8 @@ func TestALoginOfAMovedTenantIsRefusedOnTheMainPort(t *testing.T) {
 	c, ctx := cluster.Start(t, cluster.Options{Size: 1, NoTenant: true}), bounded(t)
 	running := addTenant(c, "app")
 	changeTenant(c, "alter", "app", c.OwnPort("app"))
-	changeTenant(c, "create", "dns", "--principal=User:ANONYMOUS")
+	requireCtl(t, c, 1, "tenant app has used the port main", "tenant", "create", "dns", "--principal=User:ANONYMOUS")
+	changeTenant(c, "create", "dns", "--principal=User:ANONYMOUS", "--allow-anonymous")
 	anonymous := c.Client(clientv3.Config{})
 	requireError(t, failure(running.Put(ctx, "key", "of app")), rpctypes.ErrAuthFailed)
 	requireError(t, failure(anonymous.Authenticate(ctx, "app", passwordOf("app"))), rpctypes.ErrAuthFailed)
@@ -128,7 +139,7 @@ func TestAnImportOutwaitsTheHoldersOfLocks(t *testing.T) {
 	hold(3600)
 	hold(4)
 	start := time.Now()
-	requireCtl(t, c, 0, `(?s)not wait for 1 lease.*serves again in 4 s`, "tenant", "import", cluster.Tenant, file, "--replace", "--yes")
+	requireCtl(t, c, 0, `(?s)not wait for 1 lease.*waits up to 4 s`, "tenant", "import", cluster.Tenant, file, "--replace", "--yes")
 	requireEqual(t, "the import has waited", time.Since(start) >= 4*time.Second, true)
 	c.AwaitHealthy()
 	hold(300)
@@ -137,6 +148,41 @@ func TestAnImportOutwaitsTheHoldersOfLocks(t *testing.T) {
 	imported := markTime()
 	ok(client.Delete(ctx, "key"))(t)
 	requireCtl(t, c, 0, "returned 1 key", "tenant", "undo", cluster.Tenant, "--prefix=k", "--to", imported, "--yes")
+}
+
+func TestARestoreOutwaitsLocksAndEndsTokens(t *testing.T) {
+	t.Parallel()
+	c, ctx := cluster.Start(t, cluster.Options{Size: 1, NoTenant: true}), bounded(t)
+	client := addTenant(c, "app")
+	ok(client.Revoke(ctx, ok(client.Grant(ctx, 300))(t).ID))(t)
+	token := ok(client.Authenticate(ctx, "app", passwordOf("app")))(t).Token
+	backup := filepath.Join(c.Dir, "backup")
+	c.Backup(backup)
+
+	c.RestoreWithoutResume(backup)
+	c.Ctl("cluster", "resume")
+	read := func() error {
+		withToken := metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, token)
+		connection := c.Client(clientv3.Config{}).ActiveConnection()
+		return rpctypes.Error(failure(pb.NewKVClient(connection).Range(withToken, &pb.RangeRequest{Key: []byte("key")}, grpc.WaitForReady(true))))
+	}
+	requireError(t, read(), rpctypes.ErrNoLeader)
+	text, _ := c.CtlCommand("status").CombinedOutput()
+	requireMatch(t, string(text), `Tenant app does not serve for another [23]\d\d s`)
+
+	c.Ctl("cluster", "resume", "--lock-holders-stopped")
+	cluster.Eventually(t, "a client logs in again", func() error { return failure(client.Put(ctx, "key", "value")) })
+	requireError(t, read(), rpctypes.ErrInvalidAuthToken)
+}
+
+func TestMemberIDsDifferAsDoubles(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{})
+	ids := map[float64]bool{}
+	for _, member := range ok(c.Client(clientv3.Config{}).MemberList(bounded(t)))(t).Members {
+		ids[float64(member.ID)] = true
+	}
+	requireEqual(t, "the distinct ids", len(ids), len(c.Members))
 }
 
 func TestUndoAsksWhichValueADeletedKeyGets(t *testing.T) {

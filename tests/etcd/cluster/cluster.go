@@ -145,8 +145,8 @@ func (c *Cluster) Backup(file string) {
 	Must(c.t, os.WriteFile(file, content, 0o600))
 }
 
-// Restore replaces all members with ones that start from a backup.
-func (c *Cluster) Restore(backup string) {
+// RestoreWithoutResume replaces all members with ones that start from a backup.
+func (c *Cluster) RestoreWithoutResume(backup string) {
 	for _, m := range c.Members {
 		m.Kill()
 		Must(c.t, os.RemoveAll(m.DataDir()))
@@ -154,7 +154,14 @@ func (c *Cluster) Restore(backup string) {
 	c.launchFrom(backup)
 	if !c.Etcd {
 		c.initialize("--from-backup", backup)
-		c.Ctl("cluster", "resume")
+	}
+}
+
+// Restore also lets the tenants serve, at once as on etcd.
+func (c *Cluster) Restore(backup string) {
+	c.RestoreWithoutResume(backup)
+	if !c.Etcd {
+		c.Ctl("cluster", "resume", "--lock-holders-stopped")
 	}
 	c.AwaitHealthy()
 }
