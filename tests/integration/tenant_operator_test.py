@@ -17,13 +17,14 @@ import enum
 import http.client
 import json
 import random
+import shlex
 import signal
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from harness import Controllers, Sandbox, call_etcd, enter_network, say, wait_for
+from harness import TOP, Controllers, Sandbox, call_etcd, enter_network, say, wait_for
 
 PORTS = (24101, 24102, 24103, 24104)
 NAMES = ("red", "green", "blue")
@@ -45,6 +46,7 @@ class Tenant:
     passwords: dict[str, str] = dataclasses.field(default_factory=dict)
     revoked: dict[str, str] = dataclasses.field(default_factory=dict)
     needs_certificate: bool = False  # the controllers have no TLS, so no client can connect then
+    values: list[str] = dataclasses.field(default_factory=list)  # its arguments for the chart's Job
 
 
 class Cluster(Controllers):
@@ -76,6 +78,7 @@ class Operator:
         self.backup, self.saved = self.folder / "backup", dict[str, Tenant]()
         self.export, self.exported = self.folder / "export.db", Access.NONE
         self.tokens: dict[tuple[str, str], str] = {}  # by the issuing tenant's cluster id and the user
+        self.vacated: dict[int, Tenant] = {}  # the ports that the clients of a protected tenant may still use
         self.log: list[str] = []
         self.outcomes = collections.Counter[str]()
         cluster.ctl_text("tls", "dev-certificates", self.folder / "tls", "--controllers=1")
@@ -95,6 +98,27 @@ class Operator:
         else:
             return False
         return True
+
+    def run_on_port(self, tenant: Tenant, port: int, *words: str) -> None:
+        """Runs a command that puts `tenant` on the port. The operator insists if it is refused."""
+        is_trap = self.vacated.pop(port, tenant) is not tenant and tenant.observed > Access.NONE
+        if self.run("tenant", *words, f"--port={port}"):
+            assert not is_trap, f"the clients of a protected tenant reach an anonymous one on port {port}"
+        else:
+            assert self.run("tenant", *words, f"--port={port}", FLAG), "a free port is refused"
+        tenant.port = port
+
+    def vacate(self, tenant: Tenant) -> None:
+        if tenant.passwords and tenant.observed != Access.WRITE:
+            self.vacated[tenant.port] = tenant
+
+    def run_job(self, _: str = "") -> bool:
+        """Runs the chart's Job, as every upgrade and sync does. With the same users, it must open nothing."""
+        leases = f"--max-leases={self.random.randint(1, 3)}000"
+        values = [word.replace("LEASES", leases) for tenant in self.tenants.values() for word in tenant.values]
+        result = self.cluster.try_shell(shlex.join(["sh", f"{TOP}/deploy/helm/kvorum/apply-tenants.sh", *values]))
+        self.log.append(f"the Job with {values} -> {result.returncode} {result.stdout.strip()[-200:]}")
+        return result.returncode == 0
 
     def free_port(self) -> int:
         return self.random.choice([port for port in PORTS if all(port != t.port for t in self.tenants.values())])
@@ -117,11 +141,15 @@ class Operator:
             return
         tenant = self.tenants[name] = Tenant(self.free_port())
         if self.random.random() < 0.6:
-            tenant.intended, flags = Access.WRITE, ["--principal=User:ANONYMOUS"]
+            tenant.intended = tenant.observed = Access.WRITE
+            flags = ["--principal=User:ANONYMOUS"]
         else:
             tenant.passwords["app"], flag = self.draw_password()
             flags = ["--principal=User:app", flag]
-        assert self.run("tenant", "create", name, f"--port={tenant.port}", *flags), "a creation is refused"
+        self.run_on_port(tenant, tenant.port, "create", name, *flags)
+        if tenant.observed and self.random.random() < 0.5:
+            tenant.values = [name, "LEASES", f"{name} User:ANONYMOUS", "--read-write --no-root --no-password"]
+            assert self.run_job(), "the Job cannot adopt a tenant"
 
     def bring_back(self, name: str) -> None:
         saved = copy.deepcopy(self.saved[name])
@@ -129,11 +157,15 @@ class Operator:
             return
         flags = [FLAG] if saved.observed or saved.needs_certificate else []
         assert self.run("tenant", "import", name, self.backup, "--with-users", *flags), "a deleted tenant cannot return"
-        self.tenants[name] = saved
+        self.tenants[name], saved.values = saved, []
+        self.vacated.pop(saved.port, None)
 
     def delete(self, name: str) -> None:
         assert self.run("tenant", "delete", name, "--yes")
-        del self.tenants[name]
+        deleted = self.tenants.pop(name)
+        self.vacate(deleted)
+        if deleted.values:
+            assert self.run_job(), "the Job fails without a tenant"
 
     def bind_password(self, name: str) -> None:
         tenant, user = self.tenants[name], self.random.choice(("app", "job"))
@@ -216,7 +248,7 @@ class Operator:
             return
         self.log.append("restore the cluster")
         self.cluster.restore(self.backup)
-        self.tenants, self.tokens = copy.deepcopy(self.saved), {}
+        self.tenants, self.tokens, self.vacated = copy.deepcopy(self.saved), {}, {}
         for name, tenant in self.tenants.items():
             if not tenant.needs_certificate:
                 wait_for(lambda: call(tenant.port, "maintenance/status"), f"the port of {name} is open")  # noqa: B023
@@ -234,8 +266,8 @@ class Operator:
             late.request("POST", "/v3/kv/range", '{"key": "YQ=="}')
             late.getresponse().read()
         with self.stopped(follower):
-            assert self.run("tenant", "alter", name, f"--port={port}")
-            tenant.port = port
+            self.vacate(tenant)
+            self.run_on_port(tenant, port, "alter", name)
             if tenant.observed == Access.WRITE:
                 late.request("POST", "/v3/kv/put", json.dumps({"key": base64.b64encode(key.encode()).decode()}))
         with contextlib.closing(late), contextlib.suppress(OSError, http.client.HTTPException):
@@ -255,11 +287,12 @@ class Operator:
 
     def step(self) -> None:
         name = self.random.choice(NAMES)
-        weights: dict[Callable[[str], None], float] = {
+        weights: dict[Callable[[str], object], float] = {
             self.bind_password: 3, self.bind_anonymous: 4, self.unbind_anonymous: 1, self.remove_password: 1,
             self.enable_authentication: 3, self.disable_authentication: 2, self.add_client_ca: 1,
             self.toggle_certificates: 1, self.save_export: 2, self.import_export: 3, self.save_backup: 2,
-            self.import_backup: 3, self.delete: 2, self.move_while_a_member_lags: 2, self.restore_cluster: 0.5}
+            self.import_backup: 3, self.delete: 2, self.move_while_a_member_lags: 2, self.restore_cluster: 0.5,
+            self.run_job: 2}
         [action] = self.random.choices(list(weights), list(weights.values())) if name in self.tenants else [self.create]
         action(name)
 
