@@ -132,6 +132,8 @@ def upgrade(name: str, programs: Programs) -> list[Check]:
         script_check(f"{name}-services", programs,
                      f"tests/partitions/service_upgrade_run.py {programs.bin} {OLD_TREE}", (OLD,)),
         script_check(f"{name}-levels", programs, f"tests/released/old_level_run.py {programs.bin} {OLD_BIN}", (OLD,)),
+        script_check(f"{name}-tenants", programs, f"tests/released/tenant_upgrade_run.py {programs.bin} {OLD_BIN}",
+                     (OLD,)),
         go_check(f"{name}-etcd", programs, f'-test.run RollingUpgrade -old-bin "$PWD/{OLD_BIN}"', needs=(OLD,)),
     ]
 
