@@ -107,7 +107,7 @@ kvorumctl snapshot make --endpoints c1:7400,c2:7400,c3:7400
 # Show the current and supported levels
 kvorumctl feature list
 # Enable a new metadata level after upgrading all controllers
-kvorumctl feature upgrade metadata.version=12
+kvorumctl feature upgrade metadata.version=13
 # Check whether a feature can return to a lower level
 kvorumctl feature downgrade eligible.leader.replicas.version=0 --dry-run
 
