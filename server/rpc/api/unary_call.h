@@ -103,6 +103,7 @@ class UnaryCalls {
     reactor->Hold(std::move(admission->lease), known->cancellation);
     reply.lease = &reactor->lease();
     reply.may_refuse = admission->changes_nothing;
+    reply.runner = &runner_;
     if (reply.retained != nullptr && AsksForLeader(*context)) {
       reply(MakeError(ErrorReason::NOT_CONTROLLER, "this controller cannot reach a leader"));
       return reactor;
@@ -229,13 +230,22 @@ class UnaryCalls {
     bool may_refuse = false;  // the request changed nothing
     Forwarder* forwarder = nullptr;
     std::shared_ptr<Forwarder::Call> retained = nullptr;  // null if the call cannot be forwarded
+    NodeRunner* runner = nullptr;  // if set, a response leaves at the end of the node's turn
 
+    // Only the node loop passes a response.
     template <typename Reply>
     void operator()(const absl::StatusOr<Reply>& reply) const {
-      if (reply.ok()) {
-        WriteResponse(MessageIn(*reply), response);
+      if (!reply.ok()) {
+        return (*this)(reply.status());
       }
-      (*this)(reply.ok() ? ChargeResponse() : reply.status());
+      WriteResponse(MessageIn(*reply), response);
+      const absl::Status status = ChargeResponse();
+      if (!status.ok() || runner == nullptr) {
+        return (*this)(status);
+      }
+      // Finishing a call writes to its socket, which must not delay the messages to the peers.
+      meter.Count(status);
+      runner->AtTurnEnd([finished = reactor] { finished->Finish(grpc::Status::OK); });
     }
     // gRPC keeps the response until the client reads it, so it counts against the budget.
     absl::Status ChargeResponse() const {
