@@ -9,6 +9,7 @@
 
 #include "server/base/status_macros.h"
 #include "server/rpc/api/client_services.h"
+#include "server/rpc/api/relayed_calls.h"
 #include "server/rpc/compat/polling_threads.h"
 #include "server/rpc/transport/transport_options.h"
 
@@ -61,7 +62,7 @@ GrpcServer::GrpcServer(NodeRunner& runner, RequestObserver& observer, Health& he
       forwarded_(std::make_unique<ClientServices>(*calls_, ListenerKind::kControllers)),
       pipeline_(runner, observer, security_, stalls_),
       streams_(runner.publisher(), observer, security_, sockets),
-      raft_(runner, peer_loop, security_),
+      raft_(runner, peer_loop, security_, MakeRelayMethod(runner, observer, security_)),
       peer_cluster_(cluster, ListenerKind::kControllers, security_, check_super_user),
       overview_(std::move(overview), security_),
       client_reflection_(ServiceNames()),

@@ -238,7 +238,8 @@ const std::vector<std::string>& RaftMethods() {
       "kvorum.v1.RaftService/Vote",           "kvorum.v1.RaftService/BeginQuorumEpoch",
       "kvorum.v1.RaftService/EndQuorumEpoch", "kvorum.v1.RaftService/Fetch",
       "kvorum.v1.RaftService/ReadBarrier",    "kvorum.v1.RaftService/UpdateRaftVoter",
-      "kvorum.v1.RaftService/ForwardWrites"};
+      "kvorum.v1.RaftService/ForwardWrites",
+      "kvorum.v1.RaftService/RelayCalls"};
   return methods;
 }
 

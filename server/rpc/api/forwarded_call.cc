@@ -3,9 +3,11 @@
 #include <charconv>
 #include <limits>
 #include <string_view>
+#include <variant>
 
 #include "server/base/errors.h"
 #include "server/rpc/transport/callers.h"
+#include "server/rpc/transport/status_codec.h"
 #include "server/rpc/transport/traceparent.h"
 #include "server/rpc/transport/transport_options.h"
 #include "server/runtime/clock.h"
@@ -74,7 +76,7 @@ absl::StatusOr<RequestContext> OriginOf(Security& security,
                          .address = std::string(HeaderOfCall(forwarded, kOriginAddressHeader)),
                          .traceparent = std::string(TraceparentOf(forwarded))};
   const absl::StatusOr<CallerPtr> caller = security.FindForwardedCaller(
-      forwarded,
+      EvidenceOf(forwarded),
       {.address = context.address,
        .connection = context.address,
        .certificate = HeaderOfCall(forwarded, kOriginCertificateHeader),
@@ -90,14 +92,30 @@ absl::StatusOr<RequestContext> OriginOf(Security& security,
   return context;
 }
 
-void AddForwardingDelay(const grpc::CallbackServerContext& forwarded, v1::WriteOptions& options) {
+grpc::Status UnknownForwardedOutcome() {
+  return ToGrpcStatus(
+      MakeError(ErrorReason::OUTCOME_UNKNOWN,
+                "the request was forwarded, but the active controller did not answer; "
+                "retry it with the same request_id"));
+}
+
+uint32_t ForwardingDelayMsOf(const grpc::CallbackServerContext& forwarded) {
   const std::string_view text = HeaderOfCall(forwarded, kOriginDelayHeader);
   uint32_t delay_ms = 0;
   std::from_chars(text.data(), text.data() + text.size(), delay_ms);
-  const int64_t age_ms = options.first_attempt_age_ms();
-  if (age_ms >= 0 && age_ms <= std::numeric_limits<int64_t>::max() - delay_ms) {
-    options.set_first_attempt_age_ms(age_ms + delay_ms);
-  }
+  return delay_ms;
+}
+
+void AddForwardingDelay(uint32_t delay_ms, controller::Command& command) {
+  std::visit(
+      [delay_ms](auto& request) {
+        const int64_t age_ms = request.options().first_attempt_age_ms();
+        if (request.options().has_first_attempt_age_ms() && age_ms >= 0 &&
+            age_ms <= std::numeric_limits<int64_t>::max() - delay_ms) {
+          request.mutable_options()->set_first_attempt_age_ms(age_ms + delay_ms);
+        }
+      },
+      command);
 }
 
 }  // namespace kvorum::rpc

@@ -34,6 +34,14 @@ concept IsForwardable =
     std::is_same_v<Request, v1::DescribeBalanceRequest> ||
     std::is_same_v<Request, v1::CheckStopRequest>;
 
+// The writes that can travel in a batch, which is answered as a whole. Their work and their
+// responses are small whatever they contain.
+template <typename Request>
+concept IsRelayable = std::is_same_v<Request, v1::PutEntryRequest> ||
+                      std::is_same_v<Request, v1::PutExpiringEntryRequest> ||
+                      std::is_same_v<Request, v1::UpdateEntryRequest> ||
+                      std::is_same_v<Request, v1::DeleteEntryRequest>;
+
 // Returns true if the identity of the caller can be passed to the leader, and it has not opted out.
 bool CanForward(const Security& security, const grpc::CallbackServerContext& original);
 
@@ -54,7 +62,13 @@ inline constexpr char kOriginRefusedTrailer[] = "kvorum-origin-refused";
 // speak for that caller.
 absl::StatusOr<RequestContext> OriginOf(Security& security, grpc::CallbackServerContext& forwarded);
 
-// Adds the time that a retry has spent on the follower to its age (guarantee W3).
-void AddForwardingDelay(const grpc::CallbackServerContext& forwarded, v1::WriteOptions& options);
+// Returns the time that a forwarded call has spent on the follower.
+uint32_t ForwardingDelayMsOf(const grpc::CallbackServerContext& forwarded);
+
+// Adds that time to the age of `command` if it is a retry (guarantee W3).
+void AddForwardingDelay(uint32_t delay_ms, controller::Command& command);
+
+// Returns the result of a call that the leader may have received.
+grpc::Status UnknownForwardedOutcome();
 
 }  // namespace kvorum::rpc

@@ -156,10 +156,7 @@ grpc::Status Forwarder::ResultOf(const Attempt& attempt, const grpc::Status& sta
   } else if (status.error_code() == grpc::StatusCode::UNIMPLEMENTED) {
     return attempt.call->refusal;  // the leader runs an earlier release
   }
-  return ToGrpcStatus(
-      MakeError(ErrorReason::OUTCOME_UNKNOWN,
-                "the request was forwarded, but the active controller did not answer; "
-                "retry it with the same request_id"));
+  return UnknownForwardedOutcome();
 }
 
 }  // namespace kvorum::rpc

@@ -165,13 +165,7 @@ class UnaryCalls {
   absl::StatusOr<RequestContext> AcceptForwarded(grpc::CallbackServerContext& context,
                                                  Request& request) {
     if constexpr (std::is_same_v<Request, controller::Command>) {
-      std::visit(
-          [&context](auto& command) {
-            if (command.options().has_first_attempt_age_ms()) {
-              AddForwardingDelay(context, *command.mutable_options());
-            }
-          },
-          request);
+      AddForwardingDelay(ForwardingDelayMsOf(context), request);
     }
     return OriginOf(*security_, context);
   }

@@ -25,5 +25,7 @@ inline constexpr RaftMethod<v1::ReadBarrierRequest, v1::ReadBarrierResponse> kRe
     "/kvorum.v1.RaftService/ReadBarrier"};
 inline constexpr RaftMethod<v1::ForwardWritesRequest, v1::ForwardWritesResponse> kForwardWrites{
     "/kvorum.v1.RaftService/ForwardWrites"};
+inline constexpr RaftMethod<v1::RelayCallsRequest, v1::RelayCallsResponse> kRelayCalls{
+    "/kvorum.v1.RaftService/RelayCalls"};
 
 }  // namespace kvorum::rpc

@@ -100,8 +100,8 @@ RaftService::Method ForNode(RaftMethod<Request, Response> method, NodeRunner& ru
 }  // namespace
 
 RaftService::RaftService(NodeRunner& runner, http::SharedLoop& loop,
-                         const std::shared_ptr<Security>& security)
-    : methods_{ForCore(kFetch, runner, loop, security),
+                         const std::shared_ptr<Security>& security, Method relay)
+    : methods_{ForCore(kFetch, runner, loop, security), std::move(relay),
                // A barrier is urgent, because it stands for many reads.
                ForNode(kReadBarrier, runner, security, Lane::kUrgent, &Node::HandleReadBarrier),
                ForNode(kForwardWrites, runner, security, Lane::kClient, &Node::HandleForwardWrites),

@@ -26,8 +26,9 @@ class RaftService {
     std::function<void(const Evidence& caller, std::string_view request, Reply reply)> handle;
   };
 
-  RaftService(NodeRunner& runner, http::SharedLoop& loop,
-              const std::shared_ptr<Security>& security);
+  // `relay` serves RelayCalls, whose requests are those of clients.
+  RaftService(NodeRunner& runner, http::SharedLoop& loop, const std::shared_ptr<Security>& security,
+              Method relay);
 
   const std::vector<Method>& methods() const { return methods_; }
 

@@ -269,10 +269,10 @@ absl::StatusOr<CallerPtr> Security::FindCaller(const grpc::ServerContextBase& co
   return callers_->Find(caller);
 }
 
-absl::StatusOr<CallerPtr> Security::FindForwardedCaller(const grpc::ServerContextBase& context,
+absl::StatusOr<CallerPtr> Security::FindForwardedCaller(const Evidence& sender,
                                                         const Evidence& origin,
                                                         std::string_view issuers) {
-  KVORUM_RETURN_IF_ERROR(CheckCaller(context, std::nullopt));
+  KVORUM_RETURN_IF_ERROR(CheckCaller(sender, std::nullopt));
   if (!ParseNumeric(origin.address, 0).has_value() || !gate_->Admits(origin.address)) {
     return InvalidRequest("this controller does not admit the caller's address");
   }
@@ -281,7 +281,7 @@ absl::StatusOr<CallerPtr> Security::FindForwardedCaller(const grpc::ServerContex
       return InvalidRequest("this controller cannot verify certificates");
     }
     // Even during a migration to TLS, only an authenticated voter may name a principal.
-    KVORUM_RETURN_IF_ERROR(callers_->CheckVoter(EvidenceOf(context), std::nullopt));
+    KVORUM_RETURN_IF_ERROR(callers_->CheckVoter(sender, std::nullopt));
     PeerChains& clients = side(ListenerKind::kClients).connections->peers();
     const tls::Time now = std::chrono::system_clock::now();
     // The first attempt uses a cached result.

@@ -99,8 +99,8 @@ class Security {
                                        ListenerKind listener = ListenerKind::kClients);
   // Returns the caller for which a voter has forwarded a call, if this controller would admit that
   // caller itself. `issuers` has the intermediate certificates of `origin`.
-  absl::StatusOr<CallerPtr> FindForwardedCaller(const grpc::ServerContextBase& context,
-                                                const Evidence& origin, std::string_view issuers);
+  absl::StatusOr<CallerPtr> FindForwardedCaller(const Evidence& sender, const Evidence& origin,
+                                                std::string_view issuers);
   // Returns the intermediate certificates (PEM) with which a client's certificate was verified.
   std::string IssuersOf(std::string_view certificate) const;
   // Authorizes a call on the controller listener. The caller must be allowed to vote as `sender`.
