@@ -53,8 +53,9 @@ GrpcServer::GrpcServer(NodeRunner& runner, RequestObserver& observer, Health& he
     : security_(std::move(security)),
       budgets_(runner.budgets()),
       stalls_(stall_timeout),
-      forwarder_(forwards_requests ? std::make_unique<Forwarder>(runner, health, security_)
-                                   : nullptr),
+      forwarder_(forwards_requests
+                     ? std::make_unique<Forwarder>(runner, health, security_, peer_loop)
+                     : nullptr),
       calls_(std::make_unique<UnaryCalls>(runner, observer, security_, stalls_, forwarder_.get())),
       cluster_(cluster, ListenerKind::kClients, security_, check_super_user),
       diagnosis_(std::move(diagnosis), std::move(traffic), security_, check_super_user),
@@ -106,6 +107,10 @@ void GrpcServer::Shutdown(Duration grace) {
   warmer_.reset();
   health_.DetachAll();
   const auto deadline = std::chrono::system_clock::now() + grace;
+  // A cancellation does not end a relayed call, and the server would wait for it.
+  if (forwarder_ != nullptr) {
+    forwarder_->relay().Stop(deadline);
+  }
   for (std::unique_ptr<ListeningServer>* server : {&client_server_, &controller_server_}) {
     if (*server != nullptr) {
       (*server)->Shutdown(deadline);

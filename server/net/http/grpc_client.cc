@@ -298,7 +298,9 @@ class GrpcClient::Impl : public std::enable_shared_from_this<Impl> {
     loop_.Defer([done = std::move(call.done),
                  result = Result{std::move(response),
                                  call.channel == nullptr ? nullptr : call.channel->certificate,
-                                 std::move(addresses)}]() mutable { done(std::move(result)); });
+                                 std::move(addresses), call.channel != nullptr}]() mutable {
+      done(std::move(result));
+    });
   }
 
   static void Reset(const OpenCall& call) {

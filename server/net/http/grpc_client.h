@@ -57,6 +57,7 @@ class GrpcClient {
     absl::StatusOr<std::string> response;
     std::shared_ptr<const std::string> certificate;  // the server's, in PEM; null without TLS
     SocketAddresses addresses;                       // of the server; set only with an error
+    bool was_started = true;  // false if the call has only waited for a connection
   };
   // Runs once on the loop's thread, without its lock.
   using Done = absl::AnyInvocable<void(Result)>;

@@ -7,6 +7,7 @@
 #include "server/base/errors.h"
 #include "server/net/host_lookup.h"
 #include "server/rpc/api/forwarded_call.h"
+#include "server/rpc/api/relay.h"
 #include "server/rpc/peer/peer_target.h"
 #include "server/rpc/transport/status_codec.h"
 #include "server/runtime/clock.h"
@@ -40,9 +41,16 @@ struct Forwarder::Attempt {
   std::unique_ptr<grpc::ClientContext> context;
 };
 
-Forwarder::Forwarder(NodeRunner& runner, Health& health, std::shared_ptr<Security> security)
-    : runner_(runner), health_(health), security_(std::move(security)) {
-  health_.SetLeaderListener([this](Epoch epoch) { CancelBefore(epoch); });
+Forwarder::Forwarder(NodeRunner& runner, Health& health, std::shared_ptr<Security> security,
+                     http::SharedLoop& peer_loop)
+    : runner_(runner),
+      health_(health),
+      security_(std::move(security)),
+      relay_(std::make_unique<Relay>(runner, peer_loop, security_)) {
+  health_.SetLeaderListener([this](Epoch epoch) {
+    CancelBefore(epoch);
+    relay_->EndBefore(epoch);
+  });
 }
 
 Forwarder::~Forwarder() { health_.SetLeaderListener(nullptr); }

@@ -9,12 +9,15 @@
 
 #include "server/base/mutex.h"
 #include "server/base/worker_pool.h"
+#include "server/net/http/shared_loop.h"
 #include "server/rpc/compat/callback_threads.h"
 #include "server/rpc/transport/health.h"
 #include "server/rpc/transport/security.h"
 #include "server/runtime/node_runner.h"
 
 namespace kvorum::rpc {
+
+class Relay;
 
 // Passes calls that this node has refused with NOT_CONTROLLER on to the leader. It has its own
 // connection, so that they cannot delay Raft's messages. Owned by GrpcServer; thread-safe.
@@ -30,7 +33,8 @@ class Forwarder {
     std::function<void(const grpc::Status&)> done;
   };
 
-  Forwarder(NodeRunner& runner, Health& health, std::shared_ptr<Security> security);
+  Forwarder(NodeRunner& runner, Health& health, std::shared_ptr<Security> security,
+            http::SharedLoop& peer_loop);
   ~Forwarder();
   Forwarder(const Forwarder&) = delete;
   Forwarder& operator=(const Forwarder&) = delete;
@@ -39,6 +43,8 @@ class Forwarder {
   bool MayForward(const grpc::CallbackServerContext& call) const;
   // Sends `call` at most once, and calls its `done` exactly once.
   void Forward(const std::shared_ptr<Call>& call);
+  // The faster way for small writes.
+  Relay& relay() { return *relay_; }
 
  private:
   struct Attempt;
@@ -57,6 +63,7 @@ class Forwarder {
   NodeRunner& runner_;
   Health& health_;
   const std::shared_ptr<Security> security_;
+  const std::unique_ptr<Relay> relay_;
 
   Mutex mutex_;
   raft::PeerAddress address_ GUARDED_BY(mutex_);

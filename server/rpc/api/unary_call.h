@@ -20,6 +20,7 @@
 #include "server/rpc/api/call_expiry.h"
 #include "server/rpc/api/forwarded_call.h"
 #include "server/rpc/api/forwarder.h"
+#include "server/rpc/api/relay.h"
 #include "server/rpc/api/stall_watch.h"
 #include "server/rpc/api/unary_reactor.h"
 #include "server/rpc/transport/message_codec.h"
@@ -108,6 +109,17 @@ class UnaryCalls {
       reply(MakeError(ErrorReason::NOT_CONTROLLER, "this controller cannot reach a leader"));
       return reactor;
     }
+    if constexpr (std::is_same_v<typename Kind::Request, controller::Command>) {
+      if (reply.retained != nullptr && MayRelay(request, *admission, *reply.retained)) {
+        reply.PrepareForwarding();
+        forwarder_->relay().Send(
+            {reply.retained, [this, kind, lane = admission->lane, request = std::move(request),
+                              known = *std::move(known), reply] {
+               Enqueue(runner_, kind, lane, reply.meter, request, known, reply);
+             }});
+        return reactor;
+      }
+    }
     auto replier = WithSecurity<typename Kind::Reply>(reply, known->caller);
     Enqueue(runner_, kind, admission->lane, reply.meter, std::move(request), *std::move(known),
             std::move(replier));
@@ -160,6 +172,15 @@ class UnaryCalls {
  private:
   // Smaller responses are covered by the limit on the number of requests.
   static constexpr size_t kMinChargedResponseBytes = 4096;
+
+  // A write that waits for brokers would delay the others of its batch.
+  static bool MayRelay(const controller::Command& command, const Admission& admission,
+                       const Forwarder::Call& call) {
+    return admission.pool == RequestPool::kWrites && !admission.changes_nothing &&
+           call.request.Length() <= Relay::kMaxRequestBytes &&
+           std::visit([]<typename Request>(const Request&) { return IsRelayable<Request>; },
+                      command);
+  }
 
   template <typename Request>
   absl::StatusOr<RequestContext> AcceptForwarded(grpc::CallbackServerContext& context,
@@ -266,6 +287,10 @@ class UnaryCalls {
     }
     void Forward(const absl::Status& refusal) const {
       retained->refusal = ToGrpcStatus(refusal);
+      PrepareForwarding();
+      forwarder->Forward(retained);
+    }
+    void PrepareForwarding() const {
       retained->done = [reply = Replier{meter, reactor, response, lease, may_refuse}](
                            const grpc::Status& status) {
         if (status.ok()) {
@@ -274,7 +299,6 @@ class UnaryCalls {
         reply.meter.Count(absl::Status(static_cast<absl::StatusCode>(status.error_code()), ""));
         reply.reactor->Finish(status);
       };
-      forwarder->Forward(retained);
     }
   };
 

@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/cord.h"
 #include "client/login_channel.h"
 #include "server/base/errors.h"
 #include "server/net/greeting.h"
@@ -10,6 +11,8 @@
 
 namespace kvorum::rpc {
 namespace {
+
+constexpr char kNotSentUrl[] = "kvorum/not-sent";
 
 http::GrpcClient::Options ClientOptionsOf(const std::shared_ptr<Security>& security, bool is_peer,
                                           HostLookup::Resolver resolver) {
@@ -39,6 +42,8 @@ http::GrpcClient::Options ClientOptionsOf(const std::shared_ptr<Security>& secur
 
 }  // namespace
 
+bool WasNotSent(const absl::Status& failure) { return failure.GetPayload(kNotSentUrl).has_value(); }
+
 PeerCalls::PeerCalls(http::SharedLoop& loop, std::shared_ptr<Security> security, Services services,
                      HostLookup::Resolver resolver)
     : security_(std::move(security)),
@@ -47,6 +52,9 @@ PeerCalls::PeerCalls(http::SharedLoop& loop, std::shared_ptr<Security> security,
 absl::Status PeerCalls::Read(const raft::Voter& from, const http::GrpcClient::Result& result,
                              google::protobuf::Message& response) {
   absl::Status status = result.response.status();
+  if (!result.was_started) {
+    status.SetPayload(kNotSentUrl, absl::Cord());
+  }
   if (status.ok() && result.certificate != nullptr) {
     status = security_->CheckAnswerer(*result.certificate, from.key.node_id);
     if (absl::IsUnauthenticated(status)) {

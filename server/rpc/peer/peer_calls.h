@@ -13,6 +13,9 @@
 
 namespace kvorum::rpc {
 
+// Returns true if a call has failed before any of its request left this process.
+bool WasNotSent(const absl::Status& failure);
+
 // Makes unary calls to other controllers with this controller's certificate and login, and checks
 // that the expected controller has responded. Thread-safe.
 class PeerCalls {
