@@ -1,4 +1,5 @@
 kvorum_script_test(forwarding_test forwarding_test.py)
+kvorum_script_test(relay_test relay_test.py)
 kvorum_script_test(keepalive_test keepalive_test.py)
 if(NOT KVORUM_SANITIZE)  # Java is not built there
   kvorum_script_test(proxy_test proxy_test.py -k test_nginx -k test_two_haproxy)

@@ -6,11 +6,14 @@ Usage: old_level_run.py BIN_DIR OLD_BIN_DIR     OLD_BIN_DIR has the programs of 
 import sys
 from pathlib import Path
 
-from harness import TOP, Quorum, run, say
+import grpc
+
+from harness import CALL_TIMEOUT_S, TOP, Quorum, run, say
 
 sys.path.insert(0, str(TOP / "client/python"))
 import kvorum  # noqa: E402
 from kvorum import v1  # noqa: E402
+from kvorum.methods import Methods  # noqa: E402
 
 BAD_DIRECTORY = 72
 LOWEST_LEVEL = 12
@@ -52,7 +55,10 @@ def assert_serves(quorum: Quorum) -> None:
     quorum.wait_until_ready()
     assert read_level(quorum) == LOWEST_LEVEL
     assert quorum.ctl_text("entry", "get", "--raw", "written") == "before"
-    quorum.ctl("entry", "put", "new", "after")
+    for address in quorum.addresses.values():  # a follower passes the write on, whichever release leads
+        with grpc.insecure_channel(address, [("grpc.enable_http_proxy", 0)]) as channel:
+            put = Methods.put_entry
+            channel.unary_unary(put.path, put.request.SerializeToString)(put.request(key="new"), CALL_TIMEOUT_S)
 
 
 def roll_forward_and_back(new: Path, old: Path) -> None:
