@@ -1,1 +1,1 @@
-kvorum_library(kvorum_backup DEPS kvorum_metadata OpenSSL::Crypto)
+kvorum_library(kvorum_backup DEPS kvorum_metadata kvorum_text OpenSSL::Crypto)

@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "client/common/text/foreign_format.h"
 #include "server/backup/backup_format.h"
-#include "server/backup/foreign_format.h"
 #include "server/base/crc32c.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"

@@ -3,7 +3,7 @@ set(PARSED_BY
     client/cpp/src/call_timer.cc client/cpp/src/channels.cc client/flags/command_line.cc client/common/scram/scram.cc
     client/flags/suggestions.cc client/cpp/src/failure.cc client/cpp/src/member_finder.cc
     client/cpp/src/endpoints.cc client/cpp/src/shown_text.cc client/cpp/src/status.cc client/cpp/src/time_point.cc
-    client/cpp/src/transport_security.cc server/backup/backup_reader.cc server/backup/foreign_format.cc
+    client/cpp/src/transport_security.cc server/backup/backup_reader.cc
     server/backup/sha256.cc server/net/listening_sockets.cc
     server/offline/initial_voters.cc server/kafka/wire/codec.cc server/kafka/wire/frame.cc
     server/kafka/wire/batch_reader.cc server/kafka/properties/kafka_text.cc server/kafka/kraft_files/kraft_log.cc

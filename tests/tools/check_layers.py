@@ -32,6 +32,7 @@ BALANCE = "client/common/balance"
 FILE = "client/common/file"
 ETCD_SNAPSHOT = "client/common/etcd_snapshot"
 ADDRESS_TEXT = f"{TEXT}/address_text.h"
+FOREIGN_FORMAT = f"{TEXT}/foreign_format.h"
 WIRE_FORMAT = f"{TEXT}/wire_format.h"
 # The two halves of the state machine.
 STATE_MACHINE = ("server/metadata", "server/commands")
@@ -71,7 +72,7 @@ ARROWS = {
     "server/controller": (["server/base", *STATE_MACHINE, "server/leader", "server/shards",
                            "server/controller/balance", "kvorum/v1", ADDRESS_TEXT, f"{TEXT}/step_text.h"], PURE),
     "server/publish": (["server/base", *STATE_MACHINE, "kvorum/v1", TEXT], PURE),
-    "server/backup": (["server/base", "server/metadata", "storage/types", "kvorum/v1"], PURE),
+    "server/backup": (["server/base", "server/metadata", "storage/types", "kvorum/v1", FOREIGN_FORMAT], PURE),
     "server/identity": (["server/base", "storage/types"], PURE + NO_PROTOBUF),
     "server/security": (["server/base", "server/config", *STATE_MACHINE, "client/common/scram", TEXT, TLS,
                          "kvorum/v1"], NO_IO_LIBRARIES),

@@ -1,10 +1,10 @@
-#include "server/backup/foreign_format.h"
+#include "client/common/text/foreign_format.h"
 
 #include <fmt/format.h>
 
 #include <cstddef>
 
-namespace kvorum::backup {
+namespace kvorum {
 namespace {
 
 struct Compression {
@@ -58,4 +58,4 @@ std::string DescribeForeignFormat(std::string_view start) {
   return "the file is not a Kvorum backup. Create one with `kvorumctl backup save FILE`.";
 }
 
-}  // namespace kvorum::backup
+}  // namespace kvorum
