@@ -84,7 +84,10 @@ absl::StatusOr<bool> BackupReader::Step(std::string_view& rest, PartVisitor visi
   switch (place_) {
     case Place::kMagic:
       if (!kMagic.starts_with(rest.substr(0, kMagic.size()))) {
-        return InvalidRequest(DescribeForeignFormat(rest));
+        return InvalidRequest(fmt::format(
+            "the file {}.",
+            DescribeForeignFormat(rest).value_or(
+                "is not a Kvorum backup. Create one with `kvorumctl backup save FILE`")));
       }
       if (rest.size() < kMagic.size()) {
         return false;

@@ -45,7 +45,7 @@ ARROWS = {
     TLS: ([FILE, ADDRESS_TEXT, f"{TEXT}/value_parser.h"], NO_IO_LIBRARIES + NO_PROTOBUF),
     "client/common/scram": (["kvorum/v1"], NO_IO_LIBRARIES),
     HEALTH: (["kvorum/v1"], PURE),
-    ETCD_SNAPSHOT: ([WIRE_FORMAT, "kvorum/v1"], PURE),
+    ETCD_SNAPSHOT: ([FOREIGN_FORMAT, WIRE_FORMAT, "kvorum/v1"], PURE),
     BALANCE: ([], PURE + NO_PROTOBUF),
     "client/flags": ([TEXT, "client/shown_text.h", "kvorum/v1"], NO_IO_LIBRARIES),
     # Headers without a .cc: the client library is installed without that folder.

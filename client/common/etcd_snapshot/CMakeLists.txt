@@ -1,1 +1,2 @@
-kvorum_library(kvorum_etcd_snapshot_file DEPS kvorum_protos absl::statusor fmt::fmt OpenSSL::Crypto protobuf::libprotobuf)
+kvorum_library(kvorum_etcd_snapshot_file
+               DEPS kvorum_protos kvorum_text absl::statusor fmt::fmt OpenSSL::Crypto protobuf::libprotobuf)

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "client/common/etcd_snapshot/format.h"
+#include "client/common/text/foreign_format.h"
 #include "client/common/text/wire_format.h"
 
 namespace kvorum::etcd_snapshot {
@@ -324,8 +325,8 @@ absl::Status ReadBuckets(std::string_view file, const Meta& meta, Snapshot& snap
 absl::StatusOr<Snapshot> Read(std::string_view file) {
   const std::optional<Meta> meta = NewestMeta(file);
   if (!meta) {
-    return absl::InvalidArgumentError(
-        "is not an etcd snapshot. Create one with `etcdctl snapshot save FILE`");
+    return absl::InvalidArgumentError(DescribeForeignFormat(file).value_or(
+        "is not an etcd snapshot. Create one with `etcdctl snapshot save FILE`"));
   }
   const size_t trailing_bytes = file.size() % meta->page_bytes;
   if (file.size() / meta->page_bytes < meta->page_count) {

@@ -32,22 +32,21 @@ struct Container {
 };
 
 constexpr Container kContainers[] = {
-    {0, "PK\x03\x04", "the file is a compressed zip archive. Extract the backup first."},
-    {0, "7z\xbc\xaf", "the file is a compressed 7z archive. Extract the backup first."},
-    {257, "ustar", "the file is a tar archive. Extract the backup first."},
-    {0, "age-encryption.org/", "the file is encrypted with age. Decrypt it first."},
-    {0, "-----BEGIN PGP", "the file is encrypted with PGP. Decrypt it first."},
-    {0, "Salted__", "the file is encrypted with OpenSSL. Decrypt it first."},
+    {0, "PK\x03\x04", "is a compressed zip archive. Extract it first"},
+    {0, "7z\xbc\xaf", "is a compressed 7z archive. Extract it first"},
+    {257, "ustar", "is a tar archive. Extract it first"},
+    {0, "age-encryption.org/", "is encrypted with age. Decrypt it first"},
+    {0, "-----BEGIN PGP", "is encrypted with PGP. Decrypt it first"},
+    {0, "Salted__", "is encrypted with OpenSSL. Decrypt it first"},
 };
 
 }  // namespace
 
-std::string DescribeForeignFormat(std::string_view start) {
+std::optional<std::string> DescribeForeignFormat(std::string_view start) {
   for (const auto& [magic, program] : kCompressions) {
     if (start.starts_with(magic)) {
       return fmt::format(
-          "the file is compressed with {0}. Pipe it through `{0} -dc` and use - as the file name.",
-          program);
+          "is compressed with {0}. Pipe it through `{0} -dc` and use - as the file name", program);
     }
   }
   for (const auto& [offset, magic, message] : kContainers) {
@@ -55,7 +54,7 @@ std::string DescribeForeignFormat(std::string_view start) {
       return std::string(message);
     }
   }
-  return "the file is not a Kvorum backup. Create one with `kvorumctl backup save FILE`.";
+  return std::nullopt;
 }
 
 }  // namespace kvorum

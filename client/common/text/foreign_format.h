@@ -1,12 +1,13 @@
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
 namespace kvorum {
 
-// Returns the error message for a file that begins with `start` instead of the magic bytes of a
-// backup. It names the format if the file is compressed, archived or encrypted.
-std::string DescribeForeignFormat(std::string_view start);
+// Returns the format and the step to take if a file that begins with `start` is compressed,
+// archived or encrypted. The text continues a sentence whose subject is the file.
+std::optional<std::string> DescribeForeignFormat(std::string_view start);
 
 }  // namespace kvorum

@@ -130,6 +130,13 @@ TEST(EtcdSnapshotTest, RefusesImpossibleRevisions) {
   }
 }
 
+TEST(EtcdSnapshotTest, NamesTheFormatOfAPackedSnapshot) {
+  const std::string file = WriteSnapshot(1, {});
+  EXPECT_THAT(ReadError("PK\x03\x04" + file), HasSubstr("is a compressed zip archive. Extract it"));
+  EXPECT_THAT(ReadError("\x28\xb5\x2f\xfd" + file), HasSubstr("Pipe it through `zstd -dc`"));
+  EXPECT_THAT(ReadError("Salted__" + file), HasSubstr("is encrypted"));
+}
+
 TEST(EtcdSnapshotTest, RefusesForeignFiles) {
   EXPECT_THAT(ReadError(""), HasSubstr("is not an etcd snapshot"));
   EXPECT_THAT(ReadError(std::string(8192, 'x')), HasSubstr("is not an etcd snapshot"));
