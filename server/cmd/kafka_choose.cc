@@ -129,7 +129,7 @@ absl::StatusOr<Choice> ChooseProgram(const KafkaChooseFlags& flags) {
   if (is_enabled || is_combined) {
     return is_enabled ? kRunKvorum : kRunJava;
   }
-  const std::string path = kafka::MetadataDirOf(properties);
+  KVORUM_ASSIGN_OR_RETURN(const std::string path, kafka::MetadataDirOf(properties));
   const auto files = kafka::SwitchDirectory::Inspect(path);
   // If a member's marker was deleted, opening the directory fails with an explanation.
   if (const auto marker = files.ReadMarker();

@@ -7,9 +7,12 @@
 
 namespace kvorum {
 
-// Returns the text of a file without a leading U+FEFF. Fails unless it is UTF-8 without NUL bytes,
-// which also rules out UTF-16.
-Reading<std::string> DecodeText(std::string_view bytes);
+enum class TextEncoding { kUtf8, kLatin1 };
+
+// Returns the text of a file in UTF-8, without a leading byte order mark of UTF-8. Fails if the
+// file is invalid in `encoding` or has NUL bytes, which also rules out UTF-16.
+Reading<std::string> DecodeText(std::string_view bytes,
+                                TextEncoding encoding = TextEncoding::kUtf8);
 
 // Returns the text before the first LF, CRLF or CR.
 std::string_view FirstLine(std::string_view text);

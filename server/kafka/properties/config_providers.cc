@@ -18,6 +18,7 @@
 #include "server/base/status_macros.h"
 #include "server/config/config_loader.h"
 #include "server/kafka/properties/java_providers.h"
+#include "server/kafka/properties/properties_file.h"
 #include "server/kafka/properties/property_values.h"
 
 namespace kvorum::kafka {
@@ -182,9 +183,11 @@ class VariableResolver {
     KVORUM_RETURN_IF_ERROR(CheckAllowedPath(properties_, variable.provider, variable.path));
     const auto [file, is_new] = files_.try_emplace(variable.path);
     if (is_new) {
-      KVORUM_ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(variable.path));
-      KVORUM_RETURN_IF_ERROR(Charge(text.size()));
-      file->second = ParseProperties(text, PropertiesEncoding::kUtf8);
+      KVORUM_ASSIGN_OR_RETURN(const std::string bytes, ReadConfigFile(variable.path));
+      KVORUM_RETURN_IF_ERROR(Charge(bytes.size()));
+      KVORUM_ASSIGN_OR_RETURN(const std::string text,
+                              DecodeFile(variable.path, bytes, TextEncoding::kUtf8));
+      file->second = ParseProperties(text);
     }
     const auto found = file->second.find(variable.key);
     if (found == file->second.end()) {
@@ -199,7 +202,11 @@ class VariableResolver {
       return InvalidRequest(
           fmt::format("write the variable as ${{{}:DIRECTORY:FILE}}", variable.provider));
     }
-    return ReadConfigFile(std::filesystem::path(variable.path) / variable.key);
+    const std::filesystem::path path = std::filesystem::path(variable.path) / variable.key;
+    KVORUM_ASSIGN_OR_RETURN(std::string bytes, ReadConfigFile(path));
+    // The value keeps a byte order mark, because a broker that shares the secret also keeps it.
+    KVORUM_RETURN_IF_ERROR(DecodeFile(path, bytes, TextEncoding::kUtf8).status());
+    return bytes;
   }
 
   absl::StatusOr<std::string> FromEnvironment(const ProviderVariable& variable) const {

@@ -207,7 +207,7 @@ absl::Status InterpretProperties(ControllerFile& file) {
   KVORUM_ASSIGN_OR_RETURN(file.node_id, NodeIdOf(file.properties));
   KVORUM_ASSIGN_OR_RETURN(file.enforces_admission,
                           BooleanProperty(file.properties, kEnforceAdmissionKey));
-  file.metadata_dir = MetadataDirOf(file.properties);
+  KVORUM_ASSIGN_OR_RETURN(file.metadata_dir, MetadataDirOf(file.properties));
   file.static_voters = reviewed.static_voters;
   KVORUM_RETURN_IF_ERROR(ReadListeners(file));
   KVORUM_RETURN_IF_ERROR(ReadBootstrapServers(file));

@@ -144,16 +144,7 @@ absl::StatusOr<std::vector<v1::KafkaVoter>> ParseKafkaVoters(std::string_view te
   return voters;
 }
 
-Properties ParseProperties(std::string_view text, PropertiesEncoding encoding) {
-  constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
-  text.remove_prefix(text.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0);
-  std::string converted;
-  if (encoding == PropertiesEncoding::kLatin1) {
-    for (const char byte : text) {
-      AppendCodePoint(static_cast<uint8_t>(byte), converted);
-    }
-    text = converted;
-  }
+Properties ParseProperties(std::string_view text) {
   Properties properties;
   while (!text.empty()) {
     std::string joined(TakePhysicalLine(text));

@@ -28,13 +28,8 @@ absl::StatusOr<std::vector<v1::KafkaVoter>> ParseKafkaVoters(std::string_view te
 
 using Properties = std::map<std::string, std::string, std::less<>>;
 
-// Kafka reads its own file as ISO 8859-1, and those of its file config provider as UTF-8.
-enum class PropertiesEncoding { kLatin1, kUtf8 };
-
-// Parses a Java properties file, with comments, continuation lines and escapes. The last of
-// repeated keys wins. Keys and values are UTF-8, and values are trimmed. A byte-order mark is
-// skipped, and a malformed \u escape is kept as it is.
-Properties ParseProperties(std::string_view text,
-                           PropertiesEncoding encoding = PropertiesEncoding::kLatin1);
+// Parses the decoded text of a Java properties file, with comments, continuation lines and escapes.
+// The last of repeated keys wins. Values are trimmed, and a malformed \u escape is kept as it is.
+Properties ParseProperties(std::string_view text);
 
 }  // namespace kvorum::kafka

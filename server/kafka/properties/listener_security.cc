@@ -20,6 +20,7 @@
 #include "server/kafka/properties/config_providers.h"
 #include "server/kafka/properties/jaas.h"
 #include "server/kafka/properties/java_options.h"
+#include "server/kafka/properties/properties_file.h"
 #include "server/kafka/properties/property_table.h"
 #include "server/kafka/properties/property_values.h"
 #include "server/kafka/properties/security_warnings.h"
@@ -128,7 +129,9 @@ absl::StatusOr<std::vector<JaasModule>> ReadJaasFile(const SecurityProperties& p
   if (!path.has_value()) {
     return refuse("KAFKA_OPTS names no file with -Djava.security.auth.login.config");
   }
-  const absl::StatusOr<std::string> text = ReadConfigFile(*path);
+  const absl::StatusOr<std::string> bytes = ReadConfigFile(*path);
+  const absl::StatusOr<std::string> text =
+      bytes.ok() ? DecodeFile(*path, *bytes, TextEncoding::kUtf8) : bytes;
   if (!text.ok()) {
     return refuse("the JAAS file cannot be read: " + MessageOf(text.status()));
   }

@@ -6,7 +6,9 @@
 #include <cstdio>
 #include <cstring>
 #include <memory>
+#include <utility>
 
+#include "server/base/errors.h"
 #include "server/base/status_macros.h"
 
 namespace kvorum::kafka {
@@ -19,6 +21,15 @@ constexpr size_t kMaxPropertyCount = 10'000;
 
 absl::Status Unreadable(const std::filesystem::path& path, std::string_view why) {
   return absl::UnavailableError(fmt::format("cannot read {}: {}", path.string(), why));
+}
+
+absl::StatusOr<std::string> DecodeFile(const std::filesystem::path& path, std::string_view bytes,
+                                       TextEncoding encoding) {
+  Reading<std::string> text = DecodeText(bytes, encoding);
+  if (!text.value.has_value()) {
+    return InvalidRequest(fmt::format("cannot read {}: {}", path.string(), text.why));
+  }
+  return *std::move(text.value);
 }
 
 absl::StatusOr<std::string> ReadWholeFile(const std::filesystem::path& path, size_t max_bytes) {
@@ -42,7 +53,8 @@ absl::StatusOr<std::string> ReadWholeFile(const std::filesystem::path& path, siz
 }
 
 absl::StatusOr<Properties> ReadPropertiesFile(const std::filesystem::path& path) {
-  KVORUM_ASSIGN_OR_RETURN(const std::string text, ReadWholeFile(path, kMaxPropertiesBytes));
+  KVORUM_ASSIGN_OR_RETURN(const std::string bytes, ReadWholeFile(path, kMaxPropertiesBytes));
+  KVORUM_ASSIGN_OR_RETURN(const std::string text, DecodeFile(path, bytes, TextEncoding::kLatin1));
   Properties properties = ParseProperties(text);
   if (properties.size() > kMaxPropertyCount) {
     return Unreadable(path, "it has more than 10,000 properties");

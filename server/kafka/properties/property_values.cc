@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_split.h"
 #include "client/common/text/value_parser.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
@@ -85,9 +86,18 @@ std::optional<std::string> ListenerProtocol(const Properties& properties,
   return std::string(is_protocol ? listener : "PLAINTEXT");
 }
 
-std::string MetadataDirOf(const Properties& properties) {
-  const std::vector<std::string> log_dirs =
-      SplitList(PropertyOr(properties, "log.dirs", PropertyOr(properties, "log.dir")));
+absl::StatusOr<std::string> MetadataDirOf(const Properties& properties) {
+  const char* key = PropertyOr(properties, "log.dirs").empty() ? "log.dir" : "log.dirs";
+  const std::string list = PropertyOr(properties, key);
+  std::vector<std::string> log_dirs = absl::StrSplit(list, ',', absl::SkipWhitespace());
+  for (std::string& directory : log_dirs) {
+    directory = std::string(Trim(directory));
+  }
+  if (log_dirs != SplitList(list)) {
+    return InvalidRequest(fmt::format(
+        "{} has quotes or brackets, which Kafka takes as part of a directory's name; remove them",
+        key));
+  }
   return PropertyOr(properties, "metadata.log.dir",
                     log_dirs.empty() ? "/tmp/kafka-logs" : log_dirs.front());
 }

@@ -36,7 +36,8 @@ absl::StatusOr<std::optional<HostPort>> ListenerAddress(const Properties& proper
 std::optional<std::string> ListenerProtocol(const Properties& properties,
                                             std::string_view listener);
 
-// Returns the directory that holds the metadata log.
-std::string MetadataDirOf(const Properties& properties);
+// Returns the directory that holds the metadata log. Fails if the log directories are in quotes or
+// brackets, which Kafka takes as part of a name.
+absl::StatusOr<std::string> MetadataDirOf(const Properties& properties);
 
 }  // namespace kvorum::kafka

@@ -84,6 +84,21 @@ TEST_F(ListenerSecurity, ClientAuthFollowsKafkasPrefixRules) {
   EXPECT_EQ(mode("SASL_SSL", global + own), ClientCertificates::kOptional);
 }
 
+TEST_F(ListenerSecurity, AJaasFileCanHaveAByteOrderMarkButMustBeUtf8) {
+  const std::string path = directory_.path() + "/jaas.conf";
+  ::setenv("KAFKA_OPTS", ("-Djava.security.auth.login.config=" + path).c_str(), 1);
+  testing::WriteFile(path,
+                     fmt::format("\ufeffKafkaServer {{ {} username=a password=é user_a=é; }};",
+                                 testing::kPlainModuleText));
+  EXPECT_THAT(Load("SASL_PLAINTEXT", testing::kPlainLines).passwords,
+              ::testing::Optional(ElementsAre(Pair("a", "é"))));
+  testing::WriteFile(path, std::string("\xff\xfeK\0", 4));
+  EXPECT_THAT(testing::LoadSecurity(directory_.path(), "SASL_PLAINTEXT", testing::kPlainLines)
+                  .status()
+                  .ToString(),
+              ::testing::HasSubstr("save it as UTF-8"));
+}
+
 TEST_F(ListenerSecurity, TheListenersJaasSectionWinsAndInlineWinsOverBoth) {
   const auto section = [](const std::string& name, const std::string& user) {
     return fmt::format("{0} {{\r\n {1} username={2} password=p user_{2}=p;\r\n}};\r\n", name,

@@ -17,8 +17,7 @@ using ::testing::Not;
 using ::testing::Pair;
 
 TEST(JavaPropertiesTest, FollowsJavasSyntax) {
-  EXPECT_THAT(ParseProperties("\xef\xbb\xbf"
-                              "a=1\r\n  ! comment \\\r\nb : two \\\r\n    lines\rc 3\na=last\n"
+  EXPECT_THAT(ParseProperties("a=1\r\n  ! comment \\\r\nb : two \\\r\n    lines\rc 3\na=last\n"
                               "d\\ e\\=f==\\tx\\\\\ng\n# h=1\ni=\\\n#kept"),
               ElementsAre(Pair("a", "last"), Pair("b", "two lines"), Pair("c", "3"),
                           Pair("d e=f", "=\tx\\"), Pair("g", ""), Pair("i", "#kept")));
@@ -28,8 +27,6 @@ TEST(JavaPropertiesTest, DecodesCharactersAsKafkaDoes) {
   const auto value = [](const std::string& text) { return ParseProperties("k=" + text).at("k"); };
   EXPECT_EQ(value(R"(\u0041\u00e9\u20AC\ud83d\ude00)"), "Aé€😀");
   EXPECT_EQ(value(R"(\ud83dx \u12 C:\users)"), R"(?x \u12 C:\users)");
-  EXPECT_EQ(value("caf\xe9"), "café");
-  EXPECT_EQ(ParseProperties("k=café", PropertiesEncoding::kUtf8).at("k"), "café");
 }
 
 class ControllerFileTest : public ::testing::Test {
@@ -198,6 +195,44 @@ TEST_F(ControllerFileTest, APolicyPluginStopsTheStartUntilItsLossIsAccepted) {
   EXPECT_THAT(Load(plugin), AllOf(HasSubstr("kvorumctl policy"), HasSubstr(accepted)));
   ASSERT_EQ(Load(plugin + accepted), "");
   EXPECT_THAT(warnings(), ElementsAre(HasSubstr("no effect: create.topic.policy.class.name")));
+}
+
+TEST_F(ControllerFileTest, ReadsLatin1AndRefusesUtf16) {
+  scratch_.Write(path_, "\xef\xbb\xbfk=caf\xe9\xa0\xff");
+  EXPECT_THAT(LoadProperties(path_, {}).value(), ElementsAre(Pair("k", "café\u00a0ÿ")));
+  for (const std::string& utf16 :
+       {std::string("\xff\xfek\0=\0v\0", 8), std::string("\0k\0=\0v", 6)}) {
+    scratch_.Write(path_, utf16);
+    EXPECT_THAT(MessageOf(LoadProperties(path_, {}).status()), HasSubstr("not UTF-16"));
+  }
+}
+
+TEST_F(ControllerFileTest, TheFilesOfConfigProvidersMustBeUtf8) {
+  const std::string values = scratch_.path() + "/values";
+  const std::string lines = fmt::format(
+      "config.providers=f,d\nconfig.providers.f.class={0}FileConfigProvider\n"
+      "config.providers.d.class={0}DirectoryConfigProvider\na.b=",
+      "org.apache.kafka.common.config.provider.");
+  for (const auto& [variable, value] : std::map<std::string, std::string>{
+           {"${f:" + values + ":k}", "café"},
+           {"${d:" + scratch_.path() + ":values}", "\ufeffk=café"}}) {
+    scratch_.Write(values, "\ufeffk=café");
+    ASSERT_EQ(Load(lines + variable), "");
+    EXPECT_EQ(file_.properties.at("a.b"), value);
+    for (const std::string& bytes : {std::string("k=caf\xe9"), std::string("k\0=\0v\0", 6)}) {
+      scratch_.Write(values, bytes);
+      EXPECT_THAT(Load(lines + variable), HasSubstr("save it as UTF-8")) << variable;
+    }
+  }
+}
+
+TEST_F(ControllerFileTest, RefusesLogDirectoriesThatKafkaWouldNameDifferently) {
+  for (const std::string list : {R"("/a")", "'/a,/b'", R"(/a, "/b")", "[/a,/b]"}) {
+    EXPECT_THAT(Load("log.dirs=" + list), HasSubstr("log.dirs has quotes")) << list;
+    EXPECT_THAT(Load("log.dirs=\nlog.dir=" + list), HasSubstr("log.dir has quotes")) << list;
+  }
+  ASSERT_EQ(Load("log.dirs=/it's [1] , /b,"), "");
+  EXPECT_EQ(file_.metadata_dir, "/it's [1]");
 }
 
 TEST_F(ControllerFileTest, ResolvesConfigProviders) {

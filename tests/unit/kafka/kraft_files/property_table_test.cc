@@ -25,6 +25,7 @@ constexpr char kPageHead[] = R"(# Kafka's controller properties
 lists the server properties of Kafka 4.0 and 4.4. See also [the move from KRaft](migration.md).
 
 - The file has Java's syntax and at most 1 MiB and 10,000 properties. Like Kafka, Kvorum reads it as ISO 8859-1.
+  UTF-16 is refused, and so are quotes in `log.dirs`. A JAAS file and the files of config providers must be UTF-8.
 - `--override KEY=VALUE` replaces a line. `KVORUM_*` variables are not read.
 - The `file`, `directory` and `env` config providers work, and the [image layer](kubernetes.md#config-providers) runs any other one in
   Java. A variable without a value stops the start. A file can have 1,000 variables, whose files and values have at most 4 MiB.
