@@ -13,12 +13,8 @@ done
 
 # Not every mirror of conda-forge has these releases of Go and Maven, so they come from their own registries.
 go_root=$(GOTOOLCHAIN=go1.27.3 GOMODCACHE=$prefix/go-modules "$prefix/bin/go" env GOROOT)
-maven=3.10.3
-/usr/lib/apt/apt-helper -qq download-file \
-    "https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/$maven/apache-maven-$maven-bin.tar.gz" \
-    "$prefix/maven.tar.gz" SHA256:b1700e1b386c37af31b844749c33b478b7074646af6bd7f399eede47538176a1
-tar -xzf "$prefix/maven.tar.gz" -C "$prefix"
-ln -sf "$go_root"/bin/{go,gofmt} "$prefix/apache-maven-$maven/bin/mvn" /usr/local/bin
+ln -sf "$go_root"/bin/{go,gofmt} /usr/local/bin
+"$(dirname "$0")/../deploy/install-maven.sh"
 
 for compiler in cc gcc c++ g++; do
     printf '#!/bin/sh\nexec %s --sysroot=/ "$@"\n' "$prefix/bin/$compiler" >"/usr/local/bin/$compiler"

@@ -7,7 +7,7 @@
 #   deploy/install-deps.sh --lint     also the linters, and Clang for the sanitizers and the fuzzer
 #   deploy/install-deps.sh --clang    only the compiler that the quick preset prefers
 #   deploy/install-deps.sh --arm64    also the cross compiler and the emulator of tests/arm64/run.sh
-#   deploy/install-deps.sh --java     only what builds and runs the Java client
+#   deploy/install-deps.sh --java     only Maven, which builds the Java client and is part of --test
 #   deploy/install-deps.sh --etcd     only etcdctl
 #   deploy/install-deps.sh --runtime  only the libraries that a build with Debian's packages links
 # Does nothing if everything is installed. In an active conda environment that was created from
@@ -42,16 +42,9 @@ if [[ -e ${CONDA_PREFIX:-/nonexistent}/include/grpcpp/grpcpp.h && -e $CONDA_PREF
     in_conda=1
     build=()
 fi
-# libgrpc-java does not depend on the libraries that it needs.
-java=(
-    libmaven-{antrun,compiler,install,jar,resources}-plugin-java
-    libsurefire-java protobuf-compiler libprotobuf-dev protobuf-compiler-grpc-java-plugin
-    libgrpc-java libprotobuf-java libnetty-java libperfmark-java libgoogle-gson-java
-    libgoogle-common-protos-java libanimal-sniffer-java libvavr0-java
-)
 core=(openssl curl iproute2 procps strace)
 testing=(
-    "${core[@]}" "${java[@]}" junit4 zsh fish zookeeper
+    "${core[@]}" zsh fish zookeeper
     etcd-server etcd-client e2fsprogs xfsprogs prometheus lintian nftables socat
     valgrind chromium debootstrap nginx haproxy
 )
@@ -64,7 +57,7 @@ case "${1:-}" in
     --lint) wanted=("${build[@]}" "${testing[@]}" "${linters[@]}") ;;
     --clang) wanted=(clang-22) ;;
     --arm64) wanted=("${build[@]}" clang-22 qemu-user) ;;
-    --java) wanted=("${java[@]}") ;;
+    --java) wanted=() ;;
     --etcd) wanted=(etcd-client) ;;
     --runtime) wanted=("${runtime[@]}") ;;
     *)
@@ -77,25 +70,31 @@ case "${1:-}" in
     --core | --test | --lint) "$(dirname "$0")/../tests/tools/python_environment.sh" ;;
 esac
 
+needs_maven=0
+if [[ ${1-} =~ ^--(java|test|lint)$ && ! $(mvn --version 2>/dev/null) =~ Maven\ (3\.[1-9][0-9]|[4-9])\. ]]; then
+    needs_maven=1
+    wanted+=(ca-certificates)
+fi
 missing=()
 for package in "${wanted[@]}"; do
     if [[ $(dpkg-query -W -f '${db:Status-Abbrev}' "$package" 2>/dev/null) != "ii " ]]; then
         missing+=("$package")
     fi
 done
-if ((${#missing[@]} == 0)); then
+if ((${#missing[@]} == 0 && !needs_maven)); then
     exit 0
 fi
 
 if [[ $system != debian\ 1[23] ]]; then
     if [[ ${1-} == --java ]]; then
-        echo "install-deps: this system lacks Debian's Java libraries. Use: mvn -f client/java install" >&2
+        echo "install-deps: install Maven 3.10 yourself, and run: mvn -f client/java install" >&2
         exit 1
     elif [[ ${1-} == --etcd ]]; then
         echo "install-deps: install etcdctl from your system's packages." >&2
         exit 1
     elif ((in_conda)) && [[ ${1-} == --core || ${1-} == --test || ${1-} == --lint ]]; then
         echo "install-deps: tests skip or fail without the equivalents of these Debian packages: ${missing[*]}" >&2
+        ((!needs_maven)) || echo "install-deps: the tests of Java need Maven 3.10" >&2
         exit 0
     elif [[ ${KVORUM_USE_APT-} != 1 ]]; then
         cat >&2 <<'TEXT'
@@ -112,11 +111,14 @@ fi
 sudo=()
 if ((EUID != 0)); then
     if ! command -v sudo >/dev/null; then
-        echo "not root, and there is no sudo: run 'apt-get install ${missing[*]}' as root first" >&2
+        ((${#missing[@]} == 0)) || echo "not root, and there is no sudo: run 'apt-get install ${missing[*]}' as root first" >&2
+        ((!needs_maven)) || echo "not root, and there is no sudo: run deploy/install-maven.sh as root first" >&2
         exit 1
     fi
     sudo=(sudo)
 fi
+install_maven=("${sudo[@]}" "$(dirname "$0")/install-maven.sh")
+((${#missing[@]} > 0)) || exec "${install_maven[@]}"
 echo "installing ${#missing[@]} packages: ${missing[*]}" >&2
 export DEBIAN_FRONTEND=noninteractive
 apt=("${sudo[@]}" "$(dirname "$0")/apt.sh" -qq)
@@ -133,3 +135,4 @@ if [[ ! -e $policy ]]; then
 fi
 trap '((own_policy)) && "${sudo[@]}" rm -f "$policy"' EXIT
 "${apt[@]}" install -y --no-install-recommends "${missing[@]}" >/dev/null
+((!needs_maven)) || "${install_maven[@]}"

@@ -10,20 +10,9 @@
     <license><name>Apache-2.0</name><url>https://www.apache.org/licenses/LICENSE-2.0.txt</url></license>
   </licenses>
 
-  <!-- build.sh overrides these versions with Debian's. -->
   <properties>
     <grpc.version>1.86.0</grpc.version>
     <protobuf.version>4.37.1</protobuf.version>
-    <vavr.version>1.1.0</vavr.version>
-    <!-- The private copy of Netty cannot conflict with the application's. -->
-    <grpc.transport>grpc-netty-shaded</grpc.transport>
-    <netty.prefix>io.grpc.netty.shaded.</netty.prefix>
-    <antrun.plugin.version>3.2.0</antrun.plugin.version>
-    <compiler.plugin.version>3.16.0</compiler.plugin.version>
-    <install.plugin.version>3.2.0</install.plugin.version>
-    <jar.plugin.version>3.5.1</jar.plugin.version>
-    <resources.plugin.version>3.5.0</resources.plugin.version>
-    <surefire.plugin.version>3.6.1</surefire.plugin.version>
     <protoc.grpc>/usr/bin/grpc_java_plugin</protoc.grpc>
     <protoc.include>.</protoc.include>
     <protos>${project.basedir}/../../protos</protos>
@@ -49,15 +38,16 @@
       <artifactId>grpc-protobuf</artifactId>
       <version>${grpc.version}</version>
     </dependency>
+    <!-- The private copy of Netty cannot conflict with the application's. -->
     <dependency>
       <groupId>io.grpc</groupId>
-      <artifactId>${grpc.transport}</artifactId>
+      <artifactId>grpc-netty-shaded</artifactId>
       <version>${grpc.version}</version>
     </dependency>
     <dependency>
       <groupId>io.vavr</groupId>
       <artifactId>vavr</artifactId>
-      <version>${vavr.version}</version>
+      <version>1.1.0</version>
     </dependency>
   </dependencies>
 
@@ -72,8 +62,20 @@
     </resources>
     <plugins>
       <plugin>
+        <artifactId>maven-enforcer-plugin</artifactId>
+        <version>3.7.0</version>
+        <executions>
+          <execution>
+            <goals><goal>enforce</goal></goals>
+            <configuration>
+              <rules><requireMavenVersion><version>3.10</version></requireMavenVersion></rules>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
         <artifactId>maven-antrun-plugin</artifactId>
-        <version>${antrun.plugin.version}</version>
+        <version>3.2.0</version>
         <executions>
           <execution>
             <id>protoc</id>
@@ -123,12 +125,6 @@
                     <present present="srconly" targetdir="${output}/generated"/>
                   </fileset>
                 </copy>
-                <copy todir="${output}/netty" overwrite="true">
-                  <fileset dir="${project.basedir}/src/main/netty"/>
-                  <filterchain>
-                    <replaceregex pattern="^import (io\.netty|io\.grpc\.netty)\." replace="import ${netty.prefix}\1."/>
-                  </filterchain>
-                </copy>
               </target>
             </configuration>
           </execution>
@@ -147,7 +143,7 @@
       </plugin>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>${compiler.plugin.version}</version>
+        <version>3.16.0</version>
         <executions>
           <execution>
             <id>default-compile</id>
@@ -155,7 +151,6 @@
               <compileSourceRoots>
                 <root>${project.build.sourceDirectory}</root>
                 <root>${output}/generated</root>
-                <root>${output}/netty</root>
               </compileSourceRoots>
               <!-- Despite its name, `false` compiles only the sources that have no class. -->
               <useIncrementalCompilation>false</useIncrementalCompilation>
@@ -169,19 +164,19 @@
       </plugin>
       <plugin>
         <artifactId>maven-resources-plugin</artifactId>
-        <version>${resources.plugin.version}</version>
+        <version>3.5.0</version>
       </plugin>
       <plugin>
         <artifactId>maven-surefire-plugin</artifactId>
-        <version>${surefire.plugin.version}</version>
+        <version>3.6.1</version>
       </plugin>
       <plugin>
         <artifactId>maven-jar-plugin</artifactId>
-        <version>${jar.plugin.version}</version>
+        <version>3.5.1</version>
       </plugin>
       <plugin>
         <artifactId>maven-install-plugin</artifactId>
-        <version>${install.plugin.version}</version>
+        <version>3.2.0</version>
       </plugin>
     </plugins>
   </build>
@@ -200,7 +195,7 @@
               <execution>
                 <goals><goal>add-source</goal></goals>
                 <configuration>
-                  <sources><source>${output}/generated</source><source>${output}/netty</source></sources>
+                  <sources><source>${output}/generated</source></sources>
                 </configuration>
               </execution>
             </executions>

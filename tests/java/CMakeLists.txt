@@ -14,10 +14,12 @@ set_tests_properties(java_client_test broker_java_test PROPERTIES FIXTURES_REQUI
 set_tests_properties(java_build java_client_test broker_java_test
                      PROPERTIES LABELS integration TIMEOUT 1200)
 
-add_test(NAME java_central_test
-         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/central_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
-                 ${CMAKE_CURRENT_BINARY_DIR}/central)
-set_tests_properties(java_central_test PROPERTIES LABELS slow TIMEOUT 1200 SKIP_RETURN_CODE 77)
+add_test(NAME java_consumer_test
+         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/consumer_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
+                 ${CMAKE_CURRENT_BINARY_DIR}/maven)
+set_tests_properties(java_consumer_test PROPERTIES FIXTURES_REQUIRED java LABELS slow TIMEOUT 1200)
+# Both download into one Maven repository.
+set_tests_properties(java_client_test java_consumer_test PROPERTIES RESOURCE_LOCK maven_repository)
 
 add_test(NAME pulsar_test
          COMMAND ${PROJECT_SOURCE_DIR}/tests/pulsar/pulsar_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}

@@ -82,7 +82,7 @@ def classpath(release: str = "pulsar") -> str:
 
 
 def list_jars(project: Path, release: str, *arguments: str) -> None:
-    maven(project, "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath",
+    maven(project, "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath",
           f"-Dmdep.outputFile={WORK}/{release}-classpath", *arguments)
 
 

@@ -25,6 +25,7 @@ if [[ ! -e $tree/unpacked ]]; then
 fi
 cd "$tree"
 deploy/install-deps.sh # it can need a library that was dropped since
+deploy/install-deps.sh --java # releases up to 0.7.0 build with Debian's Java libraries
 [[ ! -e complete ]] || exit 0
 
 KVORUM_WERROR=OFF KVORUM_OPTIMIZE_CORE=OFF cmake --preset quick -B build/release >/dev/null
