@@ -7,12 +7,12 @@ import static kvorum.client.Fixtures.next;
 import static kvorum.client.Fixtures.parse;
 import static kvorum.client.Fixtures.putOf;
 import static kvorum.client.Fixtures.refusal;
-import static org.junit.Assert.assertEquals;
-import static org.junit.Assert.assertFalse;
-import static org.junit.Assert.assertNotEquals;
-import static org.junit.Assert.assertNotSame;
-import static org.junit.Assert.assertSame;
-import static org.junit.Assert.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertNotSame;
+import static org.junit.jupiter.api.Assertions.assertSame;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.ByteString;
 import io.grpc.Context;
@@ -35,12 +35,12 @@ import kvorum.v1.EntryOuterClass.PutEntryRequest;
 import kvorum.v1.EntryOuterClass.PutEntryResponse;
 import kvorum.v1.Error.ErrorReason;
 import kvorum.v1.Pipeline.PipelinedResult;
-import org.junit.Rule;
-import org.junit.Test;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Tests the rules of batching, with a controller that answers when the test says so. */
 public class BatchingTest {
-  @Rule public final HeldController node = new HeldController();
+  @RegisterExtension final HeldController node = new HeldController();
 
   private static <T> T resultOf(Future<T> future) throws Exception {
     return future.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);

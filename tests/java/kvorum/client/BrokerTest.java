@@ -6,9 +6,9 @@ import static kvorum.client.Fixtures.eventually;
 import static kvorum.client.Fixtures.getOf;
 import static kvorum.client.Fixtures.parse;
 import static kvorum.client.Fixtures.putOf;
-import static org.junit.Assert.assertEquals;
-import static org.junit.Assert.assertFalse;
-import static org.junit.Assert.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Files;
 import java.time.Duration;
@@ -27,14 +27,14 @@ import kvorum.v1.ProducerId.AllocateProducerIdsRequest;
 import kvorum.v1.Record.ConfigResourceType;
 import kvorum.v1.Stream.SubscribeFilter;
 import kvorum.v1.Stream.SubscribeRequest;
-import org.junit.Rule;
-import org.junit.Test;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Tests calls, broker sessions and metadata caches against real controllers. */
 public class BrokerTest {
   private static final BrokerRuntime.Listener IGNORE = changes -> { };
 
-  @Rule public final LocalCluster cluster = new LocalCluster();
+  @RegisterExtension final LocalCluster cluster = new LocalCluster();
 
   static BrokerOptions options(int id) {
     return new BrokerOptions(id).endpoint("PLAINTEXT", "localhost", 9092).rack("r" + id)
@@ -57,7 +57,7 @@ public class BrokerTest {
   private void runAndCompare(BrokerRuntime broker, String... commands) throws Exception {
     for (String command : commands) {
       cluster.run("kvorumctl " + command);
-      assertTrue(command, broker.cache().checkCopy(cluster.client, 1, PATIENCE));
+      assertTrue(broker.cache().checkCopy(cluster.client, 1, PATIENCE), command);
     }
   }
 

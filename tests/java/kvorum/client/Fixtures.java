@@ -1,8 +1,8 @@
 package kvorum.client;
 
-import static org.junit.Assert.assertFalse;
-import static org.junit.Assert.assertThrows;
-import static org.junit.Assert.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.Message;
 import com.google.protobuf.TextFormat;
@@ -57,13 +57,13 @@ final class Fixtures {
   }
 
   static void assertContains(String part, Object whole) {
-    assertTrue(whole + " lacks " + part, whole.toString().contains(part));
+    assertTrue(whole.toString().contains(part), whole + " lacks " + part);
   }
 
   static void eventually(BooleanSupplier condition) {
     Deadline deadline = Times.after(PATIENCE);
     while (!condition.getAsBoolean()) {
-      assertFalse("it did not come about", deadline.isExpired());
+      assertFalse(deadline.isExpired(), "it did not come about");
       Times.sleepUntil(Times.after(Duration.ofMillis(10)));
     }
   }

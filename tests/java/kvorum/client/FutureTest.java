@@ -5,9 +5,9 @@ import static kvorum.client.Fixtures.eventually;
 import static kvorum.client.Fixtures.failureOf;
 import static kvorum.client.Fixtures.parse;
 import static kvorum.client.Fixtures.putOf;
-import static org.junit.Assert.assertEquals;
-import static org.junit.Assert.assertFalse;
-import static org.junit.Assert.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.grpc.Status;
 import io.grpc.Status.Code;
@@ -23,15 +23,15 @@ import kvorum.v1.EntryOuterClass.PutEntryRequest;
 import kvorum.v1.EntryOuterClass.PutEntryResponse;
 import kvorum.v1.Error.ErrorReason;
 import kvorum.v1.Metadata.AwaitAppliedResponse;
-import org.junit.Rule;
-import org.junit.Test;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Tests the calls that return futures. */
 public class FutureTest {
   private static final Object LOST = Status.UNAVAILABLE.asRuntimeException();
 
-  @Rule public final LocalCluster cluster = new LocalCluster();
-  @Rule public final ScriptedController node = new ScriptedController();
+  @RegisterExtension final LocalCluster cluster = new LocalCluster();
+  @RegisterExtension final ScriptedController node = new ScriptedController();
 
   private static <T> T resultOf(Future<T> future) throws Exception {
     return future.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
@@ -104,7 +104,7 @@ public class FutureTest {
     long before = attemptsOf("cancelled");
     var later = node.client.putEntryAsync(putOf("later"));
     eventually(() -> attemptsOf("later") >= 12);
-    assertTrue("only an attempt in flight can arrive", attemptsOf("cancelled") <= before + 1);
+    assertTrue(attemptsOf("cancelled") <= before + 1, "only an attempt in flight can arrive");
     node.client.endpoints.close();
     assertEquals(Outcome.UNKNOWN, errorOf(later).outcome());
     assertEquals(Code.CANCELLED, errorOf(node.client.putEntryAsync(putOf("closed"))).code());

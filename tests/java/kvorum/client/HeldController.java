@@ -26,10 +26,12 @@ import kvorum.v1.Pipeline.PipelinedWrite;
 import kvorum.v1.Pipeline.WriteRequest;
 import kvorum.v1.Pipeline.WriteResponse;
 import kvorum.v1.PipelineServiceGrpc;
-import org.junit.rules.ExternalResource;
+import org.junit.jupiter.api.extension.AfterEachCallback;
+import org.junit.jupiter.api.extension.BeforeEachCallback;
+import org.junit.jupiter.api.extension.ExtensionContext;
 
 /** A real gRPC server that holds each request until the test answers it. */
-final class HeldController extends ExternalResource {
+final class HeldController implements BeforeEachCallback, AfterEachCallback {
   /** A unary call. */
   record Held<Q, R>(Q request, StreamObserver<R> replies) {
     void answer(R response) {
@@ -55,7 +57,7 @@ final class HeldController extends ExternalResource {
   private Server server;
 
   @Override
-  protected void before() throws IOException {
+  public void beforeEach(ExtensionContext context) throws IOException {
     var entries = ServerServiceDefinition.builder(EntryServiceGrpc.SERVICE_NAME);
     hold(entries, EntryServiceGrpc.getPutMethod(), puts);
     hold(entries, EntryServiceGrpc.getGetMethod(), gets);
@@ -95,7 +97,7 @@ final class HeldController extends ExternalResource {
   }
 
   @Override
-  protected void after() {
+  public void afterEach(ExtensionContext context) {
     client.endpoints.close();
     server.shutdownNow();
   }

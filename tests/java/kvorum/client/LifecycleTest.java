@@ -6,11 +6,11 @@ import static kvorum.client.Fixtures.failureOf;
 import static kvorum.client.Fixtures.next;
 import static kvorum.client.Fixtures.parse;
 import static kvorum.client.Fixtures.refusal;
-import static org.junit.Assert.assertEquals;
-import static org.junit.Assert.assertFalse;
-import static org.junit.Assert.assertSame;
-import static org.junit.Assert.assertThrows;
-import static org.junit.Assert.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertSame;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.grpc.Status.Code;
 import java.time.Duration;
@@ -24,19 +24,19 @@ import kvorum.v1.Common.Position;
 import kvorum.v1.Record.MetadataRecord;
 import kvorum.v1.Stream.EntryRange;
 import kvorum.v1.Stream.SubscribeRequest;
-import org.junit.After;
-import org.junit.Rule;
-import org.junit.Test;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Failing listeners, repeated snapshots, closing and garbage collection. */
 public class LifecycleTest {
   private static final Duration LONG = Duration.ofMinutes(10);
 
-  @Rule public final LocalCluster cluster = new LocalCluster();
+  @RegisterExtension final LocalCluster cluster = new LocalCluster();
   private final CapturedLog log = new CapturedLog();
   private final RuntimeException thrown = new RuntimeException("of the listener");
 
-  @After
+  @AfterEach
   public void restoreLog() {
     log.close();
   }

@@ -3,7 +3,7 @@ package kvorum.client;
 import static kvorum.client.Fixtures.PATIENCE;
 import static kvorum.client.Fixtures.eventually;
 import static kvorum.client.Fixtures.putOf;
-import static org.junit.Assert.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -16,10 +16,12 @@ import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
-import org.junit.rules.TemporaryFolder;
+import org.junit.jupiter.api.extension.AfterEachCallback;
+import org.junit.jupiter.api.extension.BeforeEachCallback;
+import org.junit.jupiter.api.extension.ExtensionContext;
 
 /** Real controllers for one test, on a loopback address of their own, where all ports are free. */
-final class LocalCluster extends TemporaryFolder {
+final class LocalCluster implements BeforeEachCallback, AfterEachCallback {
   private static final String BIN = System.getProperty("kvorum.bin") + "/";
   private static final int BASE_PORT = 7450;
 
@@ -29,6 +31,7 @@ final class LocalCluster extends TemporaryFolder {
   private final Map<Integer, Process> nodes = new TreeMap<>();
   private final List<Endpoints> opened = new ArrayList<>();
   private String[] flags;
+  private Path folder;
 
   /** Nodes are numbered from 1. */
   void start(int size, String... moreFlags) throws Exception {
@@ -81,7 +84,7 @@ final class LocalCluster extends TemporaryFolder {
   }
 
   Path path(String name) {
-    return getRoot().toPath().resolve(name);
+    return folder.resolve(name);
   }
 
   int leader() {
@@ -101,14 +104,14 @@ final class LocalCluster extends TemporaryFolder {
   String run(String line) throws Exception {
     Process process = command(line).start();
     String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-    assertEquals(line + ": " + output, 0, process.waitFor());
+    assertEquals(0, process.waitFor(), line + ": " + output);
     return output;
   }
 
   private ProcessBuilder command(String line) {
     String[] words = line.split(" +");
     words[0] = words[0].startsWith("kvorum") ? BIN + words[0] : words[0];
-    var builder = new ProcessBuilder(words).directory(getRoot()).redirectErrorStream(true);
+    var builder = new ProcessBuilder(words).directory(folder.toFile()).redirectErrorStream(true);
     builder.environment().keySet().removeIf(name -> name.startsWith("KVORUM_"));
     if (line.startsWith("kvorumctl") && !nodes.isEmpty()) {
       builder.environment().put("KVORUM_ENDPOINTS", endpoints());
@@ -117,9 +120,14 @@ final class LocalCluster extends TemporaryFolder {
   }
 
   @Override
-  protected void after() {
+  public void beforeEach(ExtensionContext context) throws IOException {
+    folder = Files.createTempDirectory("kvorum-java");
+  }
+
+  @Override
+  public void afterEach(ExtensionContext context) throws Exception {
     opened.forEach(Endpoints::close);
     nodes.keySet().forEach(this::kill);
-    super.after();
+    assertEquals(0, new ProcessBuilder("rm", "-r", folder.toString()).start().waitFor());
   }
 }

@@ -6,9 +6,9 @@ import static kvorum.client.Fixtures.getOf;
 import static kvorum.client.Fixtures.parse;
 import static kvorum.client.Fixtures.putOf;
 import static kvorum.client.Fixtures.refusal;
-import static org.junit.Assert.assertEquals;
-import static org.junit.Assert.assertFalse;
-import static org.junit.Assert.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.ByteString;
 import io.grpc.Status.Code;
@@ -28,19 +28,19 @@ import kvorum.v1.Metadata.Operation;
 import kvorum.v1.Session.ListSessionsRequest;
 import kvorum.v1.Session.OpenSessionRequest;
 import kvorum.v1.Session.SessionInfo;
-import org.junit.After;
-import org.junit.Rule;
-import org.junit.Test;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Sessions, locks, elections and filters of entries, against real controllers. */
 public class LockTest {
   private static final EntryName NAME = new EntryName("locks", "job");
   private static final Duration LONG = Duration.ofMinutes(5);
 
-  @Rule public final LocalCluster cluster = new LocalCluster();
+  @RegisterExtension final LocalCluster cluster = new LocalCluster();
   private final ExecutorService threads = Executors.newCachedThreadPool();
 
-  @After
+  @AfterEach
   public void endThreads() {
     threads.shutdownNow();
   }

@@ -1,17 +1,17 @@
 package kvorum.client;
 
 import static kvorum.client.Fixtures.assertContains;
-import static org.junit.Assert.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.regex.Pattern;
-import org.junit.Rule;
-import org.junit.Test;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The examples of the client's README are compiled and run as one program. */
 public class ManualTest {
-  @Rule public final LocalCluster cluster = new LocalCluster();
+  @RegisterExtension final LocalCluster cluster = new LocalCluster();
 
   @Test
   public void examplesRun() throws Exception {

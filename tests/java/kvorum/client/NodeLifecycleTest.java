@@ -2,10 +2,10 @@ package kvorum.client;
 
 import static kvorum.client.Fixtures.PATIENCE;
 import static kvorum.client.Fixtures.eventually;
-import static org.junit.Assert.assertEquals;
-import static org.junit.Assert.assertFalse;
-import static org.junit.Assert.assertThrows;
-import static org.junit.Assert.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.lang.ref.WeakReference;
 import java.nio.file.Files;
@@ -19,17 +19,17 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import kvorum.v1.Quorum.DescribeQuorumRequest;
-import org.junit.Before;
-import org.junit.Rule;
-import org.junit.Test;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Futures that a program polls, and callbacks that end the process. */
 public class NodeLifecycleTest {
   private static final Duration LEASE = Duration.ofSeconds(30);
 
-  @Rule public final LocalCluster cluster = new LocalCluster();
+  @RegisterExtension final LocalCluster cluster = new LocalCluster();
 
-  @Before
+  @BeforeEach
   public void createTopic() throws Exception {
     cluster.start(1);
     cluster.leader();
@@ -112,11 +112,11 @@ public class NodeLifecycleTest {
     Process process = builder.redirectOutput(output.toFile())
         .redirectError(cluster.path("errors").toFile()).start();
     try {
-      assertTrue("the process hangs", process.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS));
+      assertTrue(process.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS), "the process hangs");
     } finally {
       process.destroyForcibly();
     }
-    assertEquals(Files.readString(cluster.path("errors")), 3, process.exitValue());
+    assertEquals(3, process.exitValue(), Files.readString(cluster.path("errors")));
     return Files.readAllLines(output).stream().sorted().toList();
   }
 

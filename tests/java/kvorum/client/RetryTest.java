@@ -4,11 +4,11 @@ import static kvorum.client.Fixtures.assertContains;
 import static kvorum.client.Fixtures.parse;
 import static kvorum.client.Fixtures.putOf;
 import static kvorum.client.Fixtures.refusal;
-import static org.junit.Assert.assertEquals;
-import static org.junit.Assert.assertFalse;
-import static org.junit.Assert.assertNotEquals;
-import static org.junit.Assert.assertThrows;
-import static org.junit.Assert.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import google.rpc.ErrorDetails.ErrorInfo;
 import google.rpc.ErrorDetails.RetryInfo;
@@ -26,16 +26,16 @@ import kvorum.v1.Error.ErrorReason;
 import kvorum.v1.Metadata.AwaitAppliedRequest;
 import kvorum.v1.Metadata.AwaitAppliedResponse;
 import kvorum.v1.Quorum.AddVoterRequest;
-import org.junit.Rule;
-import org.junit.Test;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Tests retries and reported errors, for responses that a real cluster cannot give on demand. */
 public class RetryTest {
   private static final Object LOST = Status.UNAVAILABLE.asRuntimeException();
   private static final Object PUT = PutEntryResponse.getDefaultInstance();
 
-  @Rule public final ScriptedController node = new ScriptedController();
-  @Rule public final ScriptedController other = new ScriptedController();
+  @RegisterExtension final ScriptedController node = new ScriptedController();
+  @RegisterExtension final ScriptedController other = new ScriptedController();
 
   private static Object notController(String... details) {
     return ScriptedController.error(
@@ -79,7 +79,7 @@ public class RetryTest {
     var error = refusal(() -> node.client.withTimeout(Duration.ofSeconds(1)).putEntry(putOf("k")));
     assertEquals(Outcome.UNKNOWN, error.outcome());
     assertNotEquals(Code.UNAVAILABLE, error.code());
-    assertTrue("it pauses between rounds", node.requests.size() < 50);
+    assertTrue(node.requests.size() < 50, "it pauses between rounds");
   }
 
   @Test
@@ -154,7 +154,7 @@ public class RetryTest {
     assertEquals(List.of("a:7400", "b:1", "[::1]:7400", "[::1]:2"),
         Endpoints.plaintext("\"a, b:1,,a:7400,[::1],[::1]:2\"\r\n").configured());
     for (String bad : List.of("", "a:0", "a:65536", "a:", "a b", "http://a:1", "u@a:1", "::1")) {
-      assertThrows(bad, IllegalArgumentException.class, () -> Endpoints.plaintext(bad));
+      assertThrows(IllegalArgumentException.class, () -> Endpoints.plaintext(bad), bad);
     }
   }
 }

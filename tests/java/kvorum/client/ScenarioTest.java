@@ -1,8 +1,8 @@
 package kvorum.client;
 
 import static kvorum.client.Fixtures.PATIENCE;
-import static org.junit.Assert.assertEquals;
-import static org.junit.Assert.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 
 import io.grpc.Deadline;
 import java.io.IOException;
@@ -13,19 +13,14 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import org.junit.Rule;
-import org.junit.Test;
-import org.junit.runner.RunWith;
-import org.junit.runners.Parameterized;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /** Runs tests/brokers/scenarios.txt, which describes its own format. */
-@RunWith(Parameterized.class)
 public class ScenarioTest {
-  @Rule public final LocalCluster cluster = new LocalCluster();
-  @Parameterized.Parameter(0) public String head;
-  @Parameterized.Parameter(1) public List<String> lines;
+  @RegisterExtension final LocalCluster cluster = new LocalCluster();
 
-  @Parameterized.Parameters(name = "{0}")
   public static List<Object[]> scenarios() throws IOException {
     String table = Files.readString(Path.of("../brokers/scenarios.txt"));
     List<Object[]> scenarios = Arrays.stream(table.split("(?m)^scenario ")).skip(1)
@@ -36,8 +31,9 @@ public class ScenarioTest {
     return scenarios;
   }
 
-  @Test
-  public void passes() throws Exception {
+  @ParameterizedTest(name = "{0}")
+  @MethodSource("scenarios")
+  public void passes(String head, List<String> lines) throws Exception {
     cluster.start(Integer.parseInt(head.split(" ")[1]));
     try (var steps = new ScenarioSteps(cluster)) {
       steps.run("sessions"); // waits for a leader
@@ -60,7 +56,7 @@ public class ScenarioTest {
         throw new AssertionError("timed out: " + line, e);
       }
       if (result.equals(expected) || !line.contains(" ~> ") || deadline.isExpired()) {
-        assertEquals(line, expected, result);
+        assertEquals(expected, result, line);
         return;
       }
       Times.sleepUntil(Times.after(Duration.ofMillis(30)));

@@ -26,10 +26,12 @@ import kvorum.v1.EntryServiceGrpc;
 import kvorum.v1.MetadataServiceGrpc;
 import kvorum.v1.MetadataStreamServiceGrpc;
 import kvorum.v1.QuorumServiceGrpc;
-import org.junit.rules.ExternalResource;
+import org.junit.jupiter.api.extension.AfterEachCallback;
+import org.junit.jupiter.api.extension.BeforeEachCallback;
+import org.junit.jupiter.api.extension.ExtensionContext;
 
 /** A real gRPC server that gives each call one answer, as a test says, and keeps the requests. */
-final class ScriptedController extends ExternalResource {
+final class ScriptedController implements BeforeEachCallback, AfterEachCallback {
   /** The response to each call in turn, as a message or an exception. The last one is repeated. */
   final Queue<Object> answers = new ConcurrentLinkedQueue<>();
   final List<Message> requests = new CopyOnWriteArrayList<>();
@@ -63,7 +65,7 @@ final class ScriptedController extends ExternalResource {
   }
 
   @Override
-  protected void before() throws IOException {
+  public void beforeEach(ExtensionContext context) throws IOException {
     for (var service : List.of(EntryServiceGrpc.getServiceDescriptor(),
         QuorumServiceGrpc.getServiceDescriptor(), MetadataServiceGrpc.getServiceDescriptor(),
         MetadataStreamServiceGrpc.getServiceDescriptor())) {
@@ -94,7 +96,7 @@ final class ScriptedController extends ExternalResource {
   }
 
   @Override
-  protected void after() {
+  public void afterEach(ExtensionContext context) {
     client.endpoints.close();
     server.shutdownNow();
   }

@@ -5,9 +5,9 @@ import static kvorum.client.Fixtures.failureOf;
 import static kvorum.client.Fixtures.parse;
 import static kvorum.client.Fixtures.putOf;
 import static kvorum.v1.Common.Consistency.CONSISTENCY_LOCAL;
-import static org.junit.Assert.assertEquals;
-import static org.junit.Assert.assertFalse;
-import static org.junit.Assert.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.grpc.Status;
 import java.util.List;
@@ -21,14 +21,14 @@ import kvorum.v1.EntryOuterClass.PutEntryResponse;
 import kvorum.v1.Error.ErrorReason;
 import kvorum.v1.Stream.SubscribeRequest;
 import kvorum.v1.Stream.SubscribeResponse;
-import org.junit.Rule;
-import org.junit.Test;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Tests the store's requests, and responses that a current cluster cannot give on demand. */
 public class StoreRequestTest {
   private static final Position SINCE = parse(Position.class, "generation: 1 offset: 9");
 
-  @Rule public final ScriptedController node = new ScriptedController();
+  @RegisterExtension final ScriptedController node = new ScriptedController();
 
   private Kvorum kv() {
     return Kvorum.using(node.client);

@@ -4,9 +4,9 @@ import static kvorum.client.Fixtures.failureOf;
 import static kvorum.client.Fixtures.next;
 import static kvorum.client.Fixtures.parse;
 import static kvorum.client.Fixtures.refusal;
-import static org.junit.Assert.assertEquals;
-import static org.junit.Assert.assertSame;
-import static org.junit.Assert.assertTrue;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertSame;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.List;
@@ -18,12 +18,12 @@ import kvorum.v1.EntryOuterClass.AlterEntryLimitsRequest;
 import kvorum.v1.EntryOuterClass.DeleteEntriesRequest;
 import kvorum.v1.EntryOuterClass.PutExpiringEntryRequest;
 import kvorum.v1.Error.ErrorReason;
-import org.junit.Rule;
-import org.junit.Test;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Tests the parts of the store that the comparison with a model in tests/store does not reach. */
 public class StoreTest {
-  @Rule public final LocalCluster cluster = new LocalCluster();
+  @RegisterExtension final LocalCluster cluster = new LocalCluster();
   private final BlockingQueue<Batch> batches = new LinkedBlockingQueue<>();
 
   private Kvorum start(int size) throws Exception {

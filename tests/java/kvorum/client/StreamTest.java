@@ -1,8 +1,8 @@
 package kvorum.client;
 
 import static kvorum.client.Fixtures.parse;
-import static org.junit.Assert.assertEquals;
-import static org.junit.Assert.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.util.List;
 import java.util.Optional;
@@ -10,8 +10,8 @@ import java.util.Random;
 import java.util.TreeMap;
 import kvorum.v1.Stream.MetadataUpdate;
 import kvorum.v1.Stream.SubscribeRequest;
-import org.junit.Before;
-import org.junit.Test;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
 
 /** Tests the assembler and the cache with handwritten updates. */
 public class StreamTest {
@@ -51,7 +51,7 @@ public class StreamTest {
     assertEquals(List.of("a"), keys());
   }
 
-  @Before
+  @BeforeEach
   public void beginWithOneEntry() throws Exception {
     stream("hello { snapshot_follows: true }", chunk("a"), end(10));
   }

@@ -5,8 +5,8 @@ import static kvorum.client.Fixtures.getOf;
 import static kvorum.client.Fixtures.parse;
 import static kvorum.client.Fixtures.putOf;
 import static kvorum.client.Fixtures.refusal;
-import static org.junit.Assert.assertEquals;
-import static org.junit.Assert.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,15 +14,15 @@ import java.util.List;
 import java.util.Map;
 import kvorum.v1.Error.ErrorReason;
 import kvorum.v1.Stream.SubscribeRequest;
-import org.junit.Before;
-import org.junit.Rule;
-import org.junit.Test;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Tests mutual TLS with a real controller that enforces permissions. */
 public class TlsTest {
-  @Rule public final LocalCluster cluster = new LocalCluster();
+  @RegisterExtension final LocalCluster cluster = new LocalCluster();
 
-  @Before
+  @BeforeEach
   public void makeCertificates() throws Exception {
     for (String folder : List.of("ours", "theirs")) {
       cluster.run("kvorumctl tls dev-certificates " + folder + " --users guest --hosts "
