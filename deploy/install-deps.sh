@@ -45,7 +45,7 @@ fi
 core=(openssl curl iproute2 procps strace)
 testing=(
     "${core[@]}" zsh fish zookeeper
-    etcd-server etcd-client e2fsprogs xfsprogs prometheus lintian nftables socat
+    etcd-server etcd-client e2fsprogs xfsprogs btrfs-progs prometheus lintian nftables socat
     valgrind chromium debootstrap nginx haproxy
 )
 linters=(clang{,-format,-tidy}-22 libclang-rt-22-dev llvm-22 shellcheck checkstyle)

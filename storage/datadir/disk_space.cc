@@ -1,9 +1,12 @@
 #include "storage/datadir/disk_space.h"
 
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
+#include <sys/vfs.h>
 #include <unistd.h>
+
+#include <fstream>
 
 #include "storage/datadir/small_file.h"
 
@@ -14,16 +17,29 @@ namespace {
 constexpr int64_t kPlentyShare = 3;
 constexpr int64_t kPlentyBytes = int64_t{1} << 30;
 
+// Returns false for the root of a user namespace that is another user outside of it.
+bool IsRoot() {
+  static const bool kIsMappedToRoot = [] {
+    int64_t inside = 0;
+    int64_t outside = 0;
+    std::ifstream("/proc/self/uid_map") >> inside >> outside;
+    return inside == 0 && outside == 0;
+  }();
+  return ::geteuid() == 0 && kIsMappedToRoot;
+}
+
 }  // namespace
 
 absl::StatusOr<DiskSpace> MeasureDisk(const std::string& directory) {
-  struct statvfs info{};
-  if (::statvfs(directory.c_str(), &info) != 0) {
+  struct statfs info{};
+  if (::statfs(directory.c_str(), &info) != 0) {
     return ErrnoStatus("measure the disk of", directory);
   }
   const auto block = static_cast<int64_t>(info.f_frsize);
-  // ext4 reserves some blocks for root.
-  const auto free_blocks = ::geteuid() == 0 ? info.f_bfree : info.f_bavail;
+  // ext4 reserves the difference between the two figures for root. Other file systems, such as
+  // btrfs, keep it for their own metadata.
+  const bool may_use_reserve = info.f_type == EXT4_SUPER_MAGIC && IsRoot();
+  const auto free_blocks = may_use_reserve ? info.f_bfree : info.f_bavail;
   return DiskSpace{.size_bytes = static_cast<int64_t>(info.f_blocks) * block,
                    .free_bytes = static_cast<int64_t>(free_blocks) * block};
 }

@@ -13,8 +13,9 @@ import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import Callable
 
-from harness import TOP, USER_ENVIRONMENT, Controllers, Sandbox, enter_mounts, run, wait_for
+from harness import TOP, USER_ENVIRONMENT, Controllers, Sandbox, enter_mounts, run, try_run, wait_for
 
 sys.path.insert(0, str(TOP / "client/python"))
 import kvorum  # noqa: E402
@@ -30,12 +31,26 @@ def mount_volume(box: Sandbox, name: str, size: int) -> Path:
     return path
 
 
-class SmallControllers(Controllers):
-    """Three controllers, each on its own volume."""
+def mount_btrfs(box: Sandbox, name: str, size: int) -> Path:
+    path, image = box.folder / name, box.folder / f"{name}.image"
+    path.mkdir()
+    run("truncate", "--size", str(size), image)
+    if not shutil.which("mkfs.btrfs"):
+        raise unittest.SkipTest("mkfs.btrfs is not installed")
+    run("mkfs.btrfs", image)
+    if (mounted := try_run("mount", "-o", "loop", image, path)).returncode != 0:
+        raise unittest.SkipTest(mounted.stderr)
+    box.callback(run, "umount", "--lazy", path)
+    return path
 
-    def __init__(self, box: Sandbox, sizes_mib: list[int]) -> None:
-        super().__init__(box, BIN_DIR)
-        self.volumes = {node: mount_volume(box, f"volume-{node}", mib * MIB) for node, mib in enumerate(sizes_mib, 1)}
+
+class SmallControllers(Controllers):
+    """Controllers that each have their own volume."""
+
+    def __init__(self, box: Sandbox, sizes_mib: list[int],
+                 mount: Callable[[Sandbox, str, int], Path] = mount_volume) -> None:
+        super().__init__(box, BIN_DIR, range(1, len(sizes_mib) + 1))
+        self.volumes = {node: mount(box, f"volume-{node}", mib * MIB) for node, mib in enumerate(sizes_mib, 1)}
         self.init()
         self.client = box.enter_context(kvorum.Client(self.endpoints, timeout=60))
 
@@ -110,6 +125,14 @@ class FillingDiskTest(unittest.TestCase):
             wait_for(lambda: not any(any((quorum.data_dir(node) / "snapshots").glob("*.part"))
                                      for node in quorum.volumes), "the snapshots finish")
         quorum.check_all_run()
+
+    def test_root_does_not_count_the_space_that_btrfs_keeps_for_its_metadata(self) -> None:
+        quorum = SmallControllers(self.box, [10 * 1024], mount_btrfs)
+        run("sync", "--file-system", quorum.volumes[1])
+        quorum.leave_free(1, 100 * MIB)
+        run("sync", "--file-system", quorum.volumes[1])
+        wait_for(lambda: quorum.metrics(1)["kvorum_read_only"], "the controller refuses growth")
+        self.assertFalse(quorum.try_put(0, 1))
 
     def test_a_full_backup_volume_gives_up_hourly_backups_first(self) -> None:
         quorum = Controllers(self.box, BIN_DIR, [1])
