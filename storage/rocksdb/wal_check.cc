@@ -12,6 +12,7 @@
 
 #include "server/base/crc32c.h"
 #include "server/base/errors.h"
+#include "server/base/log.h"
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
 #include "storage/log_verifier.h"
@@ -223,7 +224,11 @@ absl::StatusOr<CheckedWal> CheckLogFile(rocksdb::Env* env, std::string_view kind
   KVORUM_RETURN_IF_ERROR(
       FromRocksDb(rocksdb::ReadFileToString(env, path, &bytes), fmt::format("read {}", path)));
   if (const std::optional<size_t> end = can_be_torn ? FindTornEnd(bytes) : std::nullopt) {
-    return CheckedWal{.size = bytes.size(), .end = *end, .is_repairable = true};
+    const size_t data_end = bytes.find_last_not_of('\0') + 1;  // 0 if there are only zeros
+    return CheckedWal{.size = bytes.size(),
+                      .end = *end,
+                      .is_repairable = true,
+                      .torn_bytes = std::max(data_end, *end) - *end};
   }
   if (const absl::Status status = CheckWal(bytes); !status.ok()) {
     return WithRemedy(MakeError(ErrorReason::CORRUPT_LOG,
@@ -337,6 +342,12 @@ absl::Status RepairNewestWal(rocksdb::Env* env, CheckedWals& wals) {
     status = status.ok() ? file->Fsync() : status;
     status = status.ok() ? file->Close() : status;
     KVORUM_RETURN_IF_ERROR(FromRocksDb(status, fmt::format("truncate {}", path)));
+    if (wal.torn_bytes > 0) {
+      LogWarning("storage",
+                 "removed an incomplete last write of {} bytes at byte {} of {}. A crash or power "
+                 "loss causes this; if there was none, check the disk",
+                 wal.torn_bytes, wal.end, path);
+    }
     wal.size = wal.end;
   }
   return absl::OkStatus();

@@ -33,15 +33,16 @@ struct CheckedWal {
   size_t size = 0;
   size_t end = 0;              // RocksDB must not read further
   bool is_repairable = false;  // the log is the newest, and `end` is the result of FindTornEnd
+  size_t torn_bytes = 0;       // after `end`, without the zeros at the end of the file
 };
 using CheckedWals = std::map<std::string, CheckedWal>;  // by path
 
 // Checks all write-ahead logs in `directory` and names the one that fails. Blocking.
 absl::StatusOr<CheckedWals> CheckWals(rocksdb::Env* env, const std::string& directory);
 
-// Truncates the newest log to its last complete record and syncs it. This must precede the creation
-// of the next log, because an older log must not be torn. The caller must have held the database's
-// lock since CheckWals. Blocking.
+// Truncates the newest log to its last complete record, syncs it, and logs a torn write that it has
+// removed. This must precede the creation of the next log, because an older log must not be torn.
+// The caller must have held the database's lock since CheckWals. Blocking.
 absl::Status RepairNewestWal(rocksdb::Env* env, CheckedWals& wals);
 
 // Checks the current manifest, which has the same format. If RocksDB took damage for its end, it

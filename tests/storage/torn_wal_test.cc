@@ -14,6 +14,7 @@
 
 #include "server/base/check.h"
 #include "server/base/errors.h"
+#include "server/base/log.h"
 #include "storage/datadir/meta_properties.h"
 #include "storage/rocksdb/wal_check.h"
 #include "storage/rocksdb/zeroed_wal_file_system.h"
@@ -183,6 +184,21 @@ TEST_F(TornWalTest, RepairsAWriteOfSeveralBatches) {
                                     log_.Append(Epoch(1), 1, 1200)});
   ASSERT_EQ(write.before.size(), write.after.size()) << "a small write replaces zeros";
   ExpectEveryLossIsRepaired(write, /*written_batches=*/3);
+}
+
+TEST_F(TornWalTest, LogsTheBytesThatItRemoves) {
+  const LoggedWrite write = Append(3 * kSector);
+  const auto log_of_start = [&](const std::string& wal, size_t count) {
+    const auto copy = CrashWith(wal);
+    ExpectBatches(OptionsFor(copy->path()), count);
+    const std::string log = RecentLog(400);
+    return log.contains(copy->path()) ? log : "";
+  };
+  EXPECT_EQ(log_of_start(write.after, batches()), "");
+  EXPECT_THAT(
+      log_of_start(WithZeros(write.after, write.Parts()[1], write.Parts()[2]), batches() - 1),
+      ::testing::HasSubstr(fmt::format("write of {} bytes at byte {} of",
+                                       write.end() - write.begin(), write.begin())));
 }
 
 TEST_F(TornWalTest, RepairsAWriteAcrossTwoBlocks) {
