@@ -1,8 +1,9 @@
 #include "server/base/check.h"
 
 #include <cstdio>
-#include <cstdlib>
 #include <utility>
+
+#include "server/base/log_output.h"
 
 namespace kvorum {
 namespace {
@@ -13,13 +14,13 @@ std::function<void(const std::string&)>& Hook() {
 }
 
 [[noreturn]] void Exit(const std::string& text, int exit_code) {
-  std::fputs(text.c_str(), stderr);
+  WriteToLog(text);
   if (Hook()) {
     Hook()(text);
   }
   std::fflush(nullptr);
   // No destructors: state that broke an invariant must not be written anywhere on the way out.
-  std::_Exit(exit_code);
+  ExitNow(exit_code);
 }
 
 }  // namespace

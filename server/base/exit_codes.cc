@@ -1,8 +1,7 @@
 #include "server/base/exit_codes.h"
 
-#include <cstdlib>
-
 #include "server/base/log.h"
+#include "server/base/log_output.h"
 
 namespace kvorum {
 
@@ -13,7 +12,7 @@ void ExitOnStorageFailure(const absl::Status& status) {
                : "the storage failed, so this controller exits; check the disk, then restart",
            status.ToString());
   // No destructors, no retry: after a failed fsync the page cache may claim what the disk lacks.
-  std::_Exit(DirectoryExitCode(status, kExitStorageFailed));
+  ExitNow(DirectoryExitCode(status, kExitStorageFailed));
 }
 
 }  // namespace kvorum

@@ -1,19 +1,25 @@
 #include "server/base/log.h"
 
 #include <spdlog/pattern_formatter.h>
+#include <spdlog/sinks/base_sink.h>
 #include <spdlog/sinks/ringbuffer_sink.h>
-#include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
+#include <unistd.h>
 
 #include <atomic>
+#include <chrono>
+#include <cstdlib>
 #include <iterator>
 #include <memory>
+#include <mutex>
 #include <nlohmann/json.hpp>
+#include <system_error>
 #include <vector>
 
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "server/base/log_format.h"
+#include "server/base/log_output.h"
+#include "server/base/log_queue.h"
 
 namespace kvorum {
 namespace {
@@ -78,44 +84,124 @@ class JsonLogFormatter final : public spdlog::formatter {
 std::atomic<bool> is_json_log = false;
 
 constexpr size_t kRecentLines = 5'000;
+constexpr size_t kQueuedLines = 4'096;
+constexpr std::chrono::seconds kFlushLimit{1};
 
-const std::shared_ptr<spdlog::sinks::ringbuffer_sink_mt>& RecentLines() {
-  static const auto ring = std::make_shared<spdlog::sinks::ringbuffer_sink_mt>(kRecentLines);
-  return ring;
-}
+// Passes lines to its queue, or writes them itself until it has one.
+class StandardErrorSink final : public spdlog::sinks::base_sink<std::mutex> {
+ public:
+  // The queue is never destroyed, because its thread may be waiting for the reader.
+  void StartQueue(const std::string& thread_name) {
+    queue_ = new LogQueue(STDERR_FILENO, kQueuedLines, thread_name);
+  }
 
-spdlog::logger& Logger() {
-  static const std::shared_ptr<spdlog::logger> logger = [] {
-    const spdlog::sinks_init_list sinks = {std::make_shared<spdlog::sinks::stderr_sink_mt>(),
-                                           RecentLines()};
-    auto made = std::make_shared<spdlog::logger>("kvorum", sinks);
-    made->set_formatter(
-        std::make_unique<spdlog::pattern_formatter>(kTextPattern, spdlog::pattern_time_type::utc));
-    made->flush_on(spdlog::level::info);
-    return made;
-  }();
-  return *logger;
+  void Write(std::string_view text) {
+    if (LogQueue* queue = queue_) {
+      queue->Push(text);
+    } else {
+      WriteLogText(STDERR_FILENO, text);
+    }
+  }
+
+  void FlushUntil(std::chrono::steady_clock::time_point deadline) {
+    if (LogQueue* queue = queue_) {
+      queue->Flush(deadline);
+    }
+  }
+
+  int64_t dropped_count() {
+    LogQueue* queue = queue_;
+    return queue == nullptr ? 0 : queue->dropped_count();
+  }
+
+ private:
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    spdlog::memory_buf_t line;
+    formatter_->format(message, line);
+    Write({line.data(), line.size()});
+  }
+  void flush_() override {}
+
+  std::atomic<LogQueue*> queue_ = nullptr;
+};
+
+struct Loggers {
+  Loggers() {
+    for (spdlog::logger* logger : {&audit, &other}) {
+      logger->set_pattern(kTextPattern, spdlog::pattern_time_type::utc);
+    }
+  }
+
+  std::shared_ptr<spdlog::sinks::ringbuffer_sink_mt> recent =
+      std::make_shared<spdlog::sinks::ringbuffer_sink_mt>(kRecentLines);
+  std::shared_ptr<StandardErrorSink> audit_sink = std::make_shared<StandardErrorSink>();
+  std::shared_ptr<StandardErrorSink> other_sink = std::make_shared<StandardErrorSink>();
+  spdlog::logger audit{"audit", {audit_sink, recent}};
+  spdlog::logger other{"other", {other_sink, recent}};
+};
+
+Loggers& TheLoggers() {
+  static auto* const kLoggers =
+      new Loggers;  // never destroyed, because threads log during the exit
+  return *kLoggers;
 }
 
 }  // namespace
 
 void LogLine(LogLevel level, std::string_view component, std::string_view message) {
-  Logger().log(ToSpdlog(level), "{} {} {}", Name(level), component, message);
+  TheLoggers().other.log(ToSpdlog(level), "{} {} {}", Name(level), component, message);
+}
+
+void LogAuditedChange(std::string_view message) {
+  TheLoggers().audit.info("{} audit {}", Name(LogLevel::kInfo), message);
+}
+
+void WriteToLog(std::string_view text) { TheLoggers().other_sink->Write(text); }
+
+void StartLogQueues() {
+  std::atexit(FlushLog);
+  try {
+    TheLoggers().other_sink->StartQueue("kv-log");
+    TheLoggers().audit_sink->StartQueue("kv-audit");
+  } catch (const std::system_error& error) {
+    LogError("node", "cannot start a thread for the log ({}); raise the controller's task limit",
+             error.what());
+  }
+}
+
+void FlushLog() {
+  const auto deadline = std::chrono::steady_clock::now() + kFlushLimit;
+  TheLoggers().audit_sink->FlushUntil(deadline);
+  TheLoggers().other_sink->FlushUntil(deadline);
+}
+
+void ExitNow(int exit_code) {
+  FlushLog();
+  std::_Exit(exit_code);
+}
+
+DroppedLogLines CountDroppedLogLines() {
+  return {.audit = TheLoggers().audit_sink->dropped_count(),
+          .other = TheLoggers().other_sink->dropped_count()};
 }
 
 void UseJsonLog() {
-  Logger().sinks().front()->set_formatter(std::make_unique<JsonLogFormatter>());
+  TheLoggers().audit_sink->set_formatter(std::make_unique<JsonLogFormatter>());
+  TheLoggers().other_sink->set_formatter(std::make_unique<JsonLogFormatter>());
   is_json_log = true;
 }
 
 bool IsJsonLog() { return is_json_log; }
 
-void SetLogLevel(LogLevel level) { Logger().set_level(ToSpdlog(level)); }
+void SetLogLevel(LogLevel level) {
+  TheLoggers().audit.set_level(ToSpdlog(level));
+  TheLoggers().other.set_level(ToSpdlog(level));
+}
 
-bool IsLogEnabled(LogLevel level) { return Logger().should_log(ToSpdlog(level)); }
+bool IsLogEnabled(LogLevel level) { return TheLoggers().other.should_log(ToSpdlog(level)); }
 
 std::string RecentLog(size_t max_bytes) {
-  const std::vector<std::string> lines = RecentLines()->last_formatted();
+  const std::vector<std::string> lines = TheLoggers().recent->last_formatted();
   auto first = lines.end();
   size_t size = 0;
   while (first != lines.begin() && size + std::prev(first)->size() <= max_bytes) {

@@ -1,7 +1,6 @@
 #include "server/cmd/life_cycle.h"
 
 #include <chrono>
-#include <cstdlib>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -12,6 +11,7 @@
 #include "server/base/errors.h"
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
+#include "server/base/log_output.h"
 #include "server/bootstrap/empty_directory.h"
 #include "server/bootstrap/unconfirmed_directory.h"
 #include "server/cmd/level_check.h"
@@ -143,7 +143,7 @@ class LifeCycle {
     };
     if (!daemon.Shutdown(on_node_stopped)) {
       LogError("move", "the node did not stop in time; start this controller again");
-      std::_Exit(kExitStorageFailed);  // its threads still run
+      ExitNow(kExitStorageFailed);  // its threads still run
     }
     return ExitCodeOf(source.OnStorageClosed());
   }
@@ -189,6 +189,7 @@ int RunController(LoadedConfig& settings,
   ServerConfig& config = settings.config;
   SignalWaiter signals(StopLimitOf(config));
   PrepareProcess(config);
+  StartLogQueues();
   config = WithFreePorts(config);
   config.as_told = DescribeConfig(settings);
   absl::StatusOr<ControllerParts> parts = open(config);

@@ -6,14 +6,13 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
-#include <cstdlib>
 #include <memory>
 #include <system_error>
 
 #include "client/common/text/json_options.h"
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
-#include "server/base/log_format.h"
+#include "server/base/log_output.h"
 
 namespace kvorum {
 namespace {
@@ -43,7 +42,7 @@ class TextPrinter : public TextFormat::FastFieldValuePrinter {
   if (errno != EPIPE) {  // a reader that closed the pipe needs no message
     PrintError("the output cannot be written: " + std::generic_category().message(errno));
   }
-  std::_Exit(kExitOutputLost);
+  ExitNow(kExitOutputLost);
 }
 
 }  // namespace
@@ -66,7 +65,7 @@ void PrintError(const std::string& message) {
     LogLine(LogLevel::kError, "kvorumd", message);
     return;
   }
-  std::fputs(("kvorumd: " + client::PlainText(message) + "\n").c_str(), stderr);
+  WriteToLog("kvorumd: " + client::PlainText(message) + "\n");
 }
 
 std::string OneLine(const google::protobuf::Message& message) {
@@ -88,7 +87,7 @@ void PrintJsonLine(const google::protobuf::Message& message) {
           google::protobuf::util::MessageToJsonString(message, &json, JsonOutputOptions());
       !status.ok()) {
     PrintError("the output cannot be converted to JSON: " + status.ToString());
-    std::_Exit(FinishOutput(kExitOutputLost));
+    ExitNow(FinishOutput(kExitOutputLost));
   }
   Write(json + "\n");
 }

@@ -1,17 +1,17 @@
 #include "server/cmd/process.h"
 
+#include <poll.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdlib>
 
 #include "client/flags/version.h"
 #include "server/admin/security_report.h"
 #include "server/base/errors.h"
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
-#include "server/base/log_format.h"
+#include "server/base/log_output.h"
 #include "server/base/refusal_causes.h"
 #include "server/bootstrap/join.h"
 #include "server/cmd/print.h"
@@ -65,8 +65,11 @@ absl::StatusOr<MetaProperties> Identify(ServerConfig& config) {
 }
 
 void PrintLine(const std::string& line) {
-  [[maybe_unused]] const ssize_t written =
-      ::write(STDOUT_FILENO, (line + "\n").data(), line.size() + 1);
+  FlushLog();  // both often go to one pipe, and the line must follow the log's earlier lines
+  if (pollfd out{.fd = STDOUT_FILENO, .events = POLLOUT, .revents = 0}; ::poll(&out, 1, 0) > 0) {
+    [[maybe_unused]] const ssize_t written =
+        ::write(STDOUT_FILENO, (line + "\n").data(), line.size() + 1);
+  }
 }
 
 void Announce(const std::string& line) {
@@ -116,7 +119,7 @@ int StopServing(const std::function<bool()>& shut_down) {
   SignalWaiter::Release();
   if (!shut_down()) {
     LogWarning("node", "the graceful shutdown took too long; exiting now");
-    std::_Exit(kExitOk);  // as safe as a crash: everything acknowledged is on disk
+    ExitNow(kExitOk);  // as safe as a crash: everything acknowledged is on disk
   }
   LogInfo("node", "stopped");
   return kExitOk;

@@ -21,7 +21,8 @@ void PrepareProcess(const ServerConfig& config);
 // Logs a warning if other machines can use the controller without authentication.
 void WarnIfOpen(const ServerConfig& config);
 
-// Prints a line to stdout. Errors are ignored, so that a daemon does not depend on a reader.
+// Prints a line to stdout. It is dropped if the pipe is full, and errors are ignored, so that a
+// daemon does not depend on a reader.
 void PrintLine(const std::string& line);
 
 // Prints `line`, and tells the service manager that the start is complete. A waiting controller

@@ -1,7 +1,6 @@
 #include "server/cmd/run.h"
 
 #include <fmt/format.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -19,6 +18,7 @@
 #include "server/base/errors.h"
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
+#include "server/base/log_output.h"
 #include "server/base/status_macros.h"
 #include "server/cmd/dev_tenant.h"
 #include "server/cmd/life_cycle.h"
@@ -112,11 +112,12 @@ std::string DevGreeting(const ServerConfig& config, const std::string& etcd_text
 int ServeDevCluster(const LoadedConfig& loaded, const DevOptions& options, bool is_temporary) {
   const SignalWaiter signals(StopLimitOf(loaded.config));
   PrepareProcess(loaded.config);
+  StartLogQueues();
   WarnIfOpen(loaded.config);
   DevCluster cluster(loaded, options);
   if (const int exit_code = cluster.Start(); exit_code != kExitOk) {
     if (!cluster.Shutdown()) {
-      std::_Exit(exit_code);  // its threads still run: nothing may be destroyed under them
+      ExitNow(exit_code);  // its threads still run: nothing may be destroyed under them
     }
     return exit_code;
   }
@@ -132,12 +133,7 @@ int ServeDevCluster(const LoadedConfig& loaded, const DevOptions& options, bool 
       seed ? "kvorumctl broker check --id 7 -- demo_broker --id 7 --epoch-file 7.epoch"
            : "kvorumctl status",
       etcd_text + DevDataText(loaded.config, is_temporary)));
-  cluster.BeginTrouble([](const std::string& line) {
-    // A script may read the first line alone: its full pipe must not end the trouble.
-    if (pollfd out{.fd = STDOUT_FILENO, .events = POLLOUT}; ::poll(&out, 1, 0) > 0) {
-      PrintLine("trouble: " + line);
-    }
-  });
+  cluster.BeginTrouble([](const std::string& line) { PrintLine("trouble: " + line); });
   WaitForStop(loaded.config, signals, [&cluster] { cluster.LogState(); });
   return StopServing([&cluster] { return cluster.Shutdown(); });
 }

@@ -1,5 +1,6 @@
 #include "server/cmd/signal_waiter.h"
 
+#include <poll.h>
 #include <pthread.h>
 #include <time.h>
 #include <unistd.h>
@@ -24,9 +25,12 @@ sigset_t SetOf(std::initializer_list<int> signals) {
 }
 
 // This is as safe as a crash, because everything that was acknowledged is on disk.
-void ExitNow(int /*signal*/) {
+void ExitAtAlarm(int /*signal*/) {
   constexpr std::string_view kMessage = "kvorumd: the shutdown took too long; exiting now\n";
-  [[maybe_unused]] const ssize_t written = ::write(STDERR_FILENO, kMessage.data(), kMessage.size());
+  // The exit must not wait for the log's reader.
+  if (pollfd log{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0}; ::poll(&log, 1, 0) > 0) {
+    [[maybe_unused]] const ssize_t size = ::write(STDERR_FILENO, kMessage.data(), kMessage.size());
+  }
   ::_exit(kExitOk);
 }
 
@@ -54,7 +58,7 @@ int SignalWaiter::WaitFor(std::chrono::milliseconds limit) const {
     const timespec time{.tv_sec = seconds.count(), .tv_nsec = (left - seconds).count()};
     const int signal = sigtimedwait(&set_, nullptr, &time);
     if (signal == SIGTERM || signal == SIGINT) {
-      ::signal(SIGALRM, &ExitNow);
+      ::signal(SIGALRM, &ExitAtAlarm);
       ::alarm(static_cast<unsigned>(stop_limit_.count()));
     }
     if (signal == SIGHUP) {

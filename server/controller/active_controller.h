@@ -84,7 +84,9 @@ class ActiveController {
   void TraceTurn(Now now);
 
   // Sets the observer that gets a line for each committed change to ACLs, credentials or features.
-  void SetAuditObserver(AuditTrail::Observer tell) { audit_.SetObserver(std::move(tell)); }
+  void SetAuditObserver(AuditTrail::Observer on_change, AuditTrail::Observer on_violation) {
+    audit_.SetObservers(std::move(on_change), std::move(on_violation));
+  }
   void SetFenceObserver(BrokerSupervisor::FenceObserver tell) {
     brokers_.SetFenceObserver(std::move(tell));
   }

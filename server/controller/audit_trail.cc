@@ -56,7 +56,8 @@ void AuditTrail::NotePolicyWarnings(const Caller* caller, const std::vector<std:
   policy_warnings_ += static_cast<int64_t>(warnings.size());
   for (size_t i = 0; i < warnings.size() && i < kMaxLines; ++i) {
     waiting_.push_back(
-        {offset, fmt::format("{} offset={} warning: {}", ToLogText(caller), offset, warnings[i])});
+        {offset, fmt::format("{} offset={} warning: {}", ToLogText(caller), offset, warnings[i]),
+         /*is_violation=*/true});
   }
 }
 
@@ -68,21 +69,21 @@ void AuditTrail::NoteRefusedCreations(TimePoint now, const Caller* caller,
       refusals_expire_ = now + std::chrono::minutes(1);
     }
     if (recent_refusals_.size() < kMaxLines && recent_refusals_.insert(refusal).second) {
-      tell_(fmt::format("{} refused to create a topic: {}", ToLogText(caller), refusal));
+      on_violation_(fmt::format("{} refused to create a topic: {}", ToLogText(caller), refusal));
     }
   }
 }
 
 void AuditTrail::OnCommitted(Offset committed_end) {
   while (!waiting_.empty() && waiting_.front().offset < committed_end) {
-    tell_(waiting_.front().text);
+    ObserverOf(waiting_.front())(waiting_.front().text);
     waiting_.pop_front();
   }
 }
 
 void AuditTrail::OnDeactivated() {
   for (const Line& line : std::exchange(waiting_, {})) {
-    tell_(line.text + " (outcome unknown)");
+    ObserverOf(line)(line.text + " (outcome unknown)");
   }
 }
 

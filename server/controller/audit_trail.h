@@ -22,7 +22,11 @@ class AuditTrail {
  public:
   using Observer = std::function<void(const std::string& line)>;
 
-  void SetObserver(Observer tell) { tell_ = std::move(tell); }
+  // Violations of policies have their own observer, because any client can cause many of them.
+  void SetObservers(Observer on_change, Observer on_violation) {
+    on_change_ = std::move(on_change);
+    on_violation_ = std::move(on_violation);
+  }
 
   // Queues lines for `records`, which are about to be applied to `before` and appended at `offset`.
   void Note(const Caller* caller, const std::vector<v1::MetadataRecord>& records,
@@ -43,9 +47,15 @@ class AuditTrail {
   struct Line {
     Offset offset;
     std::string text;
+    bool is_violation = false;
   };
 
-  Observer tell_ = [](const std::string&) {};
+  const Observer& ObserverOf(const Line& line) const {
+    return line.is_violation ? on_violation_ : on_change_;
+  }
+
+  Observer on_change_ = [](const std::string&) {};
+  Observer on_violation_ = [](const std::string&) {};
   std::deque<Line> waiting_;  // by offset
   int64_t policy_warnings_ = 0;
   std::set<std::string> recent_refusals_;

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <filesystem>
 #include <future>
 #include <system_error>
@@ -18,6 +17,7 @@
 #include "server/base/errors.h"
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
+#include "server/base/log_output.h"
 #include "server/base/refusal_causes.h"
 #include "server/base/status_macros.h"
 #include "server/bootstrap/kafka_settings.h"
@@ -205,7 +205,7 @@ void Daemon::Observers::OnReadiness(bool is_ready) { health_.OnReadiness(is_read
 
 void Daemon::Observers::OnCredentialsExposed() {
   LogError("node", "{}", MessageOf(ExposedControllerError("this controller")));
-  std::_Exit(kExitUsage);  // a graceful shutdown would keep serving the data meanwhile
+  ExitNow(kExitUsage);  // a graceful shutdown would keep serving the data meanwhile
 }
 
 void Daemon::Observers::OnSnapshotDamaged(const SnapshotId& id, const absl::Status& status) {
@@ -274,7 +274,7 @@ Daemon::StartResult Daemon::Start(const ServerConfig& config, const MetaProperti
   if (absl::Status status = daemon->Listen(); !status.ok()) {
     if (!daemon->Shutdown()) {
       LogError("rpc", "{}", status.ToString());
-      std::_Exit(kExitPortTaken);  // its threads still run: nothing may be destroyed under them
+      ExitNow(kExitPortTaken);  // its threads still run: nothing may be destroyed under them
     }
     return {nullptr, std::move(status), kExitPortTaken};
   }

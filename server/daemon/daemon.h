@@ -89,6 +89,7 @@ class Daemon final : public Member {
     void OnCommitted(Duration took) override;
     void OnFencing(BrokerId broker, std::string_view reason) override;
     void OnAudited(const std::string& line) override;
+    void OnPolicyViolation(const std::string& line) override { log_.OnPolicyViolation(line); }
     void OnSlowWrite(const std::string& line) override { log_.OnSlowWrite(line); }
     void OnServiceEvent(const std::string& line) override { log_.OnServiceEvent(line); }
 

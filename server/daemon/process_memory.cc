@@ -1,13 +1,13 @@
 #include "server/daemon/process_memory.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <fstream>
 #include <system_error>
 #include <utility>
 
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
+#include "server/base/log_output.h"
 #include "server/base/mutants.h"
 
 namespace kvorum {
@@ -37,7 +37,7 @@ int64_t ProcessMemory::Adopt(int64_t used, int64_t uncut_capacity) {
              used >> 20, setting_ > 0 ? "memory-bytes" : "the cgroup's memory.high",
              LimitInForce() >> 20, capacity >> 20,
              std::min(MebibytesForCapacity(uncut_capacity), ((limits_.hard - 1) >> 20) + 1));
-    std::_Exit(kExitUsage);  // during a graceful shutdown, the node would report that it is ready
+    ExitNow(kExitUsage);  // during a graceful shutdown, the node would report that it is ready
   }
   return capacity;
 }

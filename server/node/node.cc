@@ -154,7 +154,8 @@ Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Rand
   controller_.SetSlowWriteObserver(
       [this](const std::string& line) { ports_.observer.OnSlowWrite(line); });
   controller_.SetAuditObserver(
-      [this](const std::string& line) { ports_.observer.OnAudited(line); });
+      [this](const std::string& line) { ports_.observer.OnAudited(line); },
+      [this](const std::string& line) { ports_.observer.OnPolicyViolation(line); });
   controller_.balance().SetBackground(
       [this](std::function<void()> work, std::function<void(Now)> then) {
         ports_.host.RunInBackground(std::move(work), std::move(then));

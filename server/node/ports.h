@@ -114,6 +114,8 @@ class NodeObserver {
   virtual void OnCommitted(Duration) {}
   // Somebody changed what decides who may do what, or the quorum, as `line` says. On the leader.
   virtual void OnAudited(const std::string& /*line*/) {}
+  // A topic violates a policy in warning mode, or its creation was refused. On the leader.
+  virtual void OnPolicyViolation(const std::string& /*line*/) {}
   // A write took long, and `line` has its timeline. On the leader.
   virtual void OnSlowWrite(const std::string& /*line*/) {}
   virtual void OnFencing(BrokerId /*broker*/, std::string_view /*reason*/) {}

@@ -2,6 +2,7 @@
 
 #include "server/base/errors.h"
 #include "server/base/log.h"
+#include "server/base/log_output.h"
 #include "server/node/disk_space_monitor.h"
 #include "server/runtime/clock.h"
 
@@ -122,7 +123,9 @@ void RaftObserver::OnFencing(BrokerId broker, std::string_view reason) {
   LogInfo("controller", "fencing broker {}, because {}", broker, reason);
 }
 
-void RaftObserver::OnAudited(const std::string& line) { LogInfo("audit", "{}", line); }
+void RaftObserver::OnAudited(const std::string& line) { LogAuditedChange(line); }
+
+void RaftObserver::OnPolicyViolation(const std::string& line) { LogInfo("audit", "{}", line); }
 
 void RaftObserver::OnSlowWrite(const std::string& line) { LogInfo("controller", "{}", line); }
 

@@ -24,6 +24,7 @@ class RaftObserver : public NodeObserver {
   void OnCommitted(Duration took) override { metrics_.ObserveCommit(took); }
   void OnFencing(BrokerId broker, std::string_view reason) override;
   void OnAudited(const std::string& line) override;
+  void OnPolicyViolation(const std::string& line) override;
   void OnSlowWrite(const std::string& line) override;
   void OnServiceEvent(const std::string& line) override;
 

@@ -1,12 +1,12 @@
 #include "server/runtime/node_runner.h"
 
-#include <cstdlib>
 #include <utility>
 
 #include "server/base/check.h"
 #include "server/base/errors.h"
 #include "server/base/exit_codes.h"
 #include "server/base/log.h"
+#include "server/base/log_output.h"
 #include "server/base/random.h"
 #include "server/runtime/clock.h"
 
@@ -155,7 +155,7 @@ void NodeRunner::OnStorageFailure(const absl::Status& status) { ExitOnStorageFai
 
 void NodeRunner::OnRetired(Retirement why) {
   LogError("node", "{}", Explain(why));
-  std::_Exit(kExitBadDirectory);
+  ExitNow(kExitBadDirectory);
 }
 
 void NodeRunner::ReadCommitted(OffsetAndEpoch from, size_t max_bytes, ReadDone done) {

@@ -9,11 +9,11 @@
 #include <array>
 #include <cstdarg>
 #include <cstdio>
-#include <cstdlib>
 #include <utility>
 
 #include "server/base/check.h"
 #include "server/base/log.h"
+#include "server/base/log_output.h"
 #include "storage/rocksdb/status_convert.h"
 
 namespace kvorum {
@@ -106,7 +106,7 @@ rocksdb::ColumnFamilyOptions CommonFamilyOptions() {
 
 void EndStart(const absl::Status& status) {
   LogError("storage", "{}", status.ToString());
-  std::_Exit(absl::IsResourceExhausted(status) ? kExitNoRoom : kExitStorageFailed);
+  ExitNow(absl::IsResourceExhausted(status) ? kExitNoRoom : kExitStorageFailed);
 }
 
 rocksdb::DBOptions LogDatabaseOptions(const DatabaseParts& parts) {

@@ -26,7 +26,8 @@ class AuditTest : public ControllerFixture {
   void SetUp() override {
     Activate();
     CommitAll();
-    controller().SetAuditObserver([this](const std::string& line) { lines.push_back(line); });
+    controller().SetAuditObserver([this](const std::string& line) { lines.push_back(line); },
+                                  [this](const std::string& line) { violations.push_back(line); });
   }
 
   CommandHeard Do(const Command& command) {
@@ -57,6 +58,7 @@ class AuditTest : public ControllerFixture {
   }
 
   std::vector<std::string> lines;
+  std::vector<std::string> violations;
 };
 
 TEST_F(AuditTest, ACreationThatAPolicyRefusesIsLoggedOnceAMinute) {
@@ -74,7 +76,8 @@ TEST_F(AuditTest, ACreationThatAPolicyRefusesIsLoggedOnceAMinute) {
     Advance(std::chrono::seconds(1));
   }
   const auto refusal = HasSubstr("refused to create a topic: the change to topic 'orders'");
-  EXPECT_THAT(lines, ElementsAre(refusal, refusal));
+  EXPECT_THAT(violations, ElementsAre(refusal, refusal));
+  EXPECT_THAT(lines, ElementsAre());
 }
 
 TEST_F(AuditTest, AMutationNamesItsCallerBehindItsRecords) {
