@@ -7,6 +7,7 @@
 #include <system_error>
 #include <utility>
 
+#include "server/base/heartbeat.h"
 #include "server/runtime/await.h"
 #include "server/runtime/clock.h"
 
@@ -68,7 +69,9 @@ void AddressMonitor::Stop() {
 
 void AddressMonitor::Run() {
   pthread_setname_np(pthread_self(), "kv-addresses");
+  Heartbeat heartbeat("kv-addresses", ThreadKind::kWorker);
   for (;;) {
+    heartbeat.Beat();
     const auto next = std::chrono::steady_clock::now() + kAddressCheckInterval;
     BeginChecks();
     MutexLock lock(mutex_);

@@ -13,7 +13,7 @@ std::atomic<WorkerPool*> freeing_pool = nullptr;
 }  // namespace
 
 void StartBackgroundFreeing() {
-  static auto* const pool = new WorkerPool(1);
+  static auto* const pool = new WorkerPool("kv-free", 1);
   freeing_pool.store(pool);
 }
 

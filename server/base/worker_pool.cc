@@ -1,14 +1,22 @@
 #include "server/base/worker_pool.h"
 
 #include <fmt/format.h>
+#include <pthread.h>
 
 #include <utility>
 
-namespace kvorum {
+#include "server/base/heartbeat.h"
 
-WorkerPool::WorkerPool(int threads) {
+namespace kvorum {
+namespace {
+
+thread_local Heartbeat* worker_heartbeat = nullptr;
+
+}  // namespace
+
+WorkerPool::WorkerPool(const std::string& name, int threads) {
   for (int i = 0; i < threads; ++i) {
-    threads_.emplace_back([this] { Run(); });
+    threads_.emplace_back([this, name] { Run(name); });
   }
 }
 
@@ -51,15 +59,27 @@ void WorkerPool::Stop() {
   }
 }
 
-void WorkerPool::Run() {
+void WorkerPool::NoteProgress() {
+  if (worker_heartbeat != nullptr) {
+    worker_heartbeat->Beat();
+  }
+}
+
+void WorkerPool::Run(const std::string& name) {
+  pthread_setname_np(pthread_self(), name.c_str());
+  Heartbeat heartbeat(name, ThreadKind::kWorker);
+  worker_heartbeat = &heartbeat;
   while (true) {
+    heartbeat.Beat();
     Entry entry;
     {
       MutexLock lock(mutex_);
       while (queue_.empty() && !stopping_) {
-        wake_.Wait(mutex_);
+        wake_.WaitUntil(mutex_, heartbeat.next_beat());
+        heartbeat.Beat();
       }
       if (stopping_) {
+        worker_heartbeat = nullptr;
         return;
       }
       entry = std::move(queue_.front());

@@ -2,6 +2,7 @@
 
 #include <deque>
 #include <functional>
+#include <string>
 #include <thread>
 #include <vector>
 
@@ -20,13 +21,17 @@ class WorkerPool {
 
   static constexpr size_t kMaxQueuedTasks = 4096;
 
-  explicit WorkerPool(int threads);
+  // `name` names the threads in /proc and in health reports. It has at most 15 characters.
+  WorkerPool(const std::string& name, int threads);
   ~WorkerPool();
   WorkerPool(const WorkerPool&) = delete;
   WorkerPool& operator=(const WorkerPool&) = delete;
 
   // Any thread; never blocks.
   void Submit(Task task) EXCLUDES_LOCK(mutex_);
+
+  // Keeps a long task from being reported as stuck. It does nothing outside of a pool's thread.
+  static void NoteProgress();
 
   // Waits for running tasks, cancels the waiting ones. Idempotent; one thread.
   void Stop() EXCLUDES_LOCK(mutex_);
@@ -37,7 +42,7 @@ class WorkerPool {
     absl::Status refusal;
   };
 
-  void Run() EXCLUDES_LOCK(mutex_);
+  void Run(const std::string& name) EXCLUDES_LOCK(mutex_);
 
   Mutex mutex_;
   CondVar wake_;

@@ -19,6 +19,7 @@
 #include <utility>
 
 #include "server/base/check.h"
+#include "server/base/heartbeat.h"
 #include "server/base/log.h"
 #include "server/net/greeting.h"
 
@@ -121,7 +122,9 @@ void ConnectionAcceptor::Watch(int fd, uint32_t flags) const {
 void ConnectionAcceptor::Run() {
   pthread_setname_np(pthread_self(), "kv-accept");
   std::array<epoll_event, kMaxEvents> events;
+  Heartbeat heartbeat("kv-accept", ThreadKind::kLoop);
   while (true) {
+    heartbeat.Beat();
     const int count = ::epoll_wait(poll_, events.data(), events.size(), WaitMs());
     for (const epoll_event& event : std::span(events).first(std::max(count, 0))) {
       const int fd = event.data.fd;
@@ -143,11 +146,11 @@ void ConnectionAcceptor::Run() {
 
 int ConnectionAcceptor::WaitMs() const {
   if (silent_.empty()) {
-    return open_.empty() ? -1 : static_cast<int>(kScanInterval.count());
+    return static_cast<int>(kHeartbeatInterval.count());
   }
   const auto left = by_age_.front().second - std::chrono::steady_clock::now();
   const auto left_ms = std::chrono::ceil<std::chrono::milliseconds>(left).count();
-  return static_cast<int>(std::max<int64_t>(left_ms, 0));
+  return static_cast<int>(std::clamp<int64_t>(left_ms, 0, kHeartbeatInterval.count()));
 }
 
 void ConnectionAcceptor::AcceptOne(int listener) {

@@ -2,9 +2,11 @@
 
 #include <array>
 #include <chrono>
+#include <functional>
 #include <utility>
 #include <vector>
 
+#include "server/base/heartbeat.h"
 #include "server/base/status_macros.h"
 #include "server/runtime/clock.h"
 
@@ -42,7 +44,10 @@ absl::StatusOr<std::unique_ptr<HttpEndpoint>> HttpEndpoint::Start(const std::str
                                                                   Pages pages) {
   std::unique_ptr<HttpEndpoint> endpoint(new HttpEndpoint(std::move(pages)));
   KVORUM_RETURN_IF_ERROR(endpoint->server_.Listen(address, *endpoint));
-  endpoint->server_.Post([&server = endpoint->server_] { server.Serve({http::Server::Port()}); });
+  endpoint->server_.Post([&server = endpoint->server_] {
+    BeatOnTimer("kv-http", std::bind_front(&http::Server::RunAfter, &server));
+    server.Serve({http::Server::Port()});
+  });
   return endpoint;
 }
 
@@ -56,7 +61,7 @@ HttpEndpoint::HttpEndpoint(Pages pages)
                           .shutdown = Duration::zero(),
                           .keeps_alive = false}}) {
   for (const auto& [path, threads] : kPagePools) {
-    pools_.try_emplace(std::string(path), threads);
+    pools_.try_emplace(std::string(path), "kv-pages", threads);
   }
 }
 

@@ -49,7 +49,7 @@ class WaitingServer {
 
    private:
     const WaitingHost& host_;
-    WorkerPool worker_{1};  // the host may wait for a file to be synced
+    WorkerPool worker_{"kv-waiting", 1};  // the host may wait for a file to be synced
   };
 
   absl::StatusOr<std::unique_ptr<ListeningServer>> ListenForClients(const Listeners& listeners);

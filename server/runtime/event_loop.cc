@@ -26,8 +26,8 @@ Duration RecentCpuTime(TimePoint now) {
 
 }  // namespace
 
-EventLoop::EventLoop(std::string name, Mailbox::Limits limits)
-    : name_(name.substr(0, kMaxThreadNameLength)), mailbox_(limits) {}
+EventLoop::EventLoop(std::string name, Mailbox::Limits limits, ThreadKind kind)
+    : name_(name.substr(0, kMaxThreadNameLength)), kind_(kind), mailbox_(limits) {}
 
 EventLoop::~EventLoop() { Stop(); }
 
@@ -111,10 +111,14 @@ void EventLoop::EndTurn(Now now) {
 }
 
 void EventLoop::Run() {
+  // A borrowed turn needs no beat, because this thread waits for its end.
+  Heartbeat heartbeat(name_, kind_);
   bool open = true;
   for (bool took = true; open || took;) {
+    heartbeat.Beat();
     const bool takes_client = driver_->TakesClientTasks();
-    TimePoint deadline = std::min(driver_->NextDeadline(), control_.NextReady());
+    TimePoint deadline = std::min({driver_->NextDeadline(), control_.NextReady(),
+                                   TimePoint(heartbeat.next_beat().time_since_epoch())});
     if (takes_client) {
       deadline = std::min({deadline, broker_.NextReady(), client_.NextReady()});
     }

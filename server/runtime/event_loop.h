@@ -7,6 +7,7 @@
 #include <thread>
 #include <vector>
 
+#include "server/base/heartbeat.h"
 #include "server/base/time.h"
 #include "server/runtime/fair_queue.h"
 #include "server/runtime/mailbox.h"
@@ -75,7 +76,7 @@ class EventLoop {
     size_t task_count_ = 0;
   };
 
-  EventLoop(std::string name, Mailbox::Limits limits);
+  EventLoop(std::string name, Mailbox::Limits limits, ThreadKind kind = ThreadKind::kLoop);
   ~EventLoop();
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
@@ -111,6 +112,7 @@ class EventLoop {
   size_t queued_tasks() const { return control_.size() + broker_.size() + client_.size(); }
 
   const std::string name_;
+  const ThreadKind kind_;
   Mailbox mailbox_;
   std::thread thread_;
   LoopDriver* driver_ = nullptr;              // set before the thread starts

@@ -168,7 +168,7 @@ class NodeRunner : public PeerResponses,
   CondVar shut_down_changed_;
   bool is_shut_down_ GUARDED_BY(mutex_) = false;
 
-  EventLoop planner_loop_{"kv-planner", {}};
+  EventLoop planner_loop_{"kv-planner", {}, ThreadKind::kWorker};
   EventLoop loop_;  // last: its thread uses everything above
 };
 

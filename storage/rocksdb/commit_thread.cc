@@ -74,12 +74,14 @@ void CommitThread::Stop() {
   }
 }
 
-bool CommitThread::TakeGroup() {
+bool CommitThread::TakeGroup(Heartbeat& heartbeat) {
+  heartbeat.Beat();
   group_.clear();
   group_refused_ = false;
   MutexLock lock(mutex_);
   while (queue_.empty() && !stopping_) {
-    wake_.Wait(mutex_);
+    wake_.WaitUntil(mutex_, heartbeat.next_beat());
+    heartbeat.Beat();
   }
   size_t bytes = 0;
   while (!queue_.empty() && group_.size() < limits_.max_group_writes) {
@@ -104,7 +106,8 @@ void CommitThread::Fail(const absl::Status& status) {
 }
 
 void CommitThread::Run() {
-  while (TakeGroup()) {
+  Heartbeat heartbeat("kv-commit", ThreadKind::kLoop);
+  while (TakeGroup(heartbeat)) {
     if (failure_.ok()) {
       const absl::Status status =
           group_refused_ ? absl::UnavailableError(fmt::format(

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "server/base/heartbeat.h"
 #include "server/base/mutex.h"
 #include "storage/storage.h"
 
@@ -78,7 +79,7 @@ class CommitThread {
   bool Enqueue(Entry entry) EXCLUDES_LOCK(mutex_);
   void Run() EXCLUDES_LOCK(mutex_);
   // Fills group_ from the front of the queue. False if the thread must end.
-  bool TakeGroup() EXCLUDES_LOCK(mutex_);
+  bool TakeGroup(Heartbeat& heartbeat) EXCLUDES_LOCK(mutex_);
   void Fail(const absl::Status& status);
 
   const CommitLimits limits_;

@@ -221,7 +221,7 @@ absl::StatusOr<RecoveredState> RocksDbStorage::Recover() {
                           std::move(verifier).Finish(quorum_state, snapshots_->frozen()));
   KVORUM_ASSIGN_OR_RETURN(state.committed,
                           LoadCommitted(*log_database_->db(), log_database_->family(kMetaIndex)));
-  readers_ = std::make_unique<WorkerPool>(kReaderThreads);
+  readers_ = std::make_unique<WorkerPool>("kv-reader", kReaderThreads);
   if (options_.read_only) {
     GuardState guard = guard_->state();
     Reconcile(state, guard);
@@ -233,13 +233,13 @@ absl::StatusOr<RecoveredState> RocksDbStorage::Recover() {
 
 absl::Status RocksDbStorage::StartWriting(RecoveredState& state) {
   KVORUM_RETURN_IF_ERROR(ReconcileWithGuard(state));
-  maker_ = std::make_unique<WorkerPool>(1);
+  maker_ = std::make_unique<WorkerPool>("kv-snapshot", 1);
   maker_->Submit([](const absl::Status& go) {
     if (go.ok()) {
       SnapshotPace::LowerPriority();
     }
   });
-  receiver_ = std::make_unique<WorkerPool>(1);
+  receiver_ = std::make_unique<WorkerPool>("kv-receiver", 1);
   commit_thread_ = std::make_unique<CommitThread>(
       options_.limits,
       CommitThread::Callbacks{

@@ -1,11 +1,12 @@
 #include "storage/rocksdb/snapshot_pace.h"
 
-#include <pthread.h>
 #include <sys/resource.h>
 
 #include <algorithm>
 #include <ctime>
 #include <utility>
+
+#include "server/base/worker_pool.h"
 
 namespace kvorum {
 namespace {
@@ -33,7 +34,6 @@ Duration SnapshotRests::After(const Step& step) {
 // log would then grow without bound on a machine that is never idle.
 void SnapshotPace::LowerPriority() {
   constexpr int kNiceness = 10;  // about a tenth of the CPU share of a normal thread
-  pthread_setname_np(pthread_self(), "kv-snapshot");
   setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + kNiceness);  // per thread on Linux
 }
 
@@ -41,6 +41,7 @@ Storage::ChunkSource SnapshotPace::Slowed(Storage::ChunkSource chunks) {
   return [this, chunks = std::move(chunks), rests = SnapshotRests(), cpu_before = ThreadCpuTime(),
           log_before = log_bytes_.load()]() mutable {
     std::optional<std::string> chunk = chunks();
+    WorkerPool::NoteProgress();
     if (chunk.has_value()) {
       const Duration cpu = ThreadCpuTime();
       const int64_t log = log_bytes_;

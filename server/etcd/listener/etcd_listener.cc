@@ -1,12 +1,14 @@
 #include "server/etcd/listener/etcd_listener.h"
 
 #include <algorithm>
+#include <functional>
 #include <future>
 #include <iterator>
 #include <map>
 #include <optional>
 #include <utility>
 
+#include "server/base/heartbeat.h"
 #include "server/base/mutex.h"
 #include "server/base/status_macros.h"
 #include "server/base/worker_pool.h"
@@ -53,6 +55,7 @@ class EtcdListener::Loop final : public CommitListener, private Backend, private
   absl::Status Listen(const std::string& address) {
     KVORUM_RETURN_IF_ERROR(server_.Listen(address, front_));
     server_.Post([this] {
+      BeatOnTimer("kv-etcd", std::bind_front(&Server::RunAfter, &server_));
       ports_.emplace(server_);
       front_.Start();
       Refresh();
@@ -203,8 +206,8 @@ class EtcdListener::Loop final : public CommitListener, private Backend, private
   // The tasks that are left in the server own only calls that have ended.
   Server server_;
   Front front_;
-  std::optional<PortOpener> ports_;  // absent until the main port is bound
-  WorkerPool helpers_{2};            // one for each BackgroundJobs
+  std::optional<PortOpener> ports_;          // absent until the main port is bound
+  WorkerPool helpers_{"kv-etcd-helper", 2};  // one for each BackgroundJobs
 };
 
 EtcdListener::EtcdListener(FrontConfig config, const Server::Options& options, NodeRunner& runner,

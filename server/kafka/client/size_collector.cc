@@ -41,7 +41,7 @@ std::future<SizesDemand> AskSizesDemand(NodeRunner& runner) {
 }  // namespace
 
 SizeCollector::SizeCollector(NodeRunner& runner, SizeSource source)
-    : runner_(runner), source_(std::move(source)), workers_(kSizeWorkers) {
+    : runner_(runner), source_(std::move(source)), workers_("kv-size-reader", kSizeWorkers) {
   if (!source_.config_file.empty()) {
     if (const auto config = ReadClientConfig(source_.config_file); !config.ok()) {
       LogWarning("kafka", "kafka-client-config is unusable, so brokers' sizes are unknown: {}",

@@ -7,7 +7,6 @@
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
 #include <asio/steady_timer.hpp>
-#include <asio/thread_pool.hpp>
 #include <atomic>
 #include <ctime>
 #include <functional>
@@ -20,8 +19,10 @@
 #include "client/common/scram/scram.h"
 #include "server/base/check.h"
 #include "server/base/errors.h"
+#include "server/base/heartbeat.h"
 #include "server/base/log.h"
 #include "server/base/status_macros.h"
+#include "server/base/worker_pool.h"
 #include "server/kafka/front/front.h"
 #include "server/kafka/net/absent_node.h"
 #include "server/kafka/net/connection.h"
@@ -37,7 +38,7 @@
 namespace kvorum::kafka {
 namespace {
 
-constexpr Duration kUpkeepInterval = std::chrono::seconds(2);
+constexpr Duration kUpkeepInterval = kHeartbeatInterval;  // it also wakes an idle loop
 constexpr Duration kLogInterval = std::chrono::seconds(10);
 // More problems within one log interval are counted in a single line.
 constexpr int64_t kMaxLogLines = 200;
@@ -137,7 +138,9 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
     }
     thread_ = std::thread([this] {
       ::pthread_setname_np(::pthread_self(), "kv-kafka");
+      Heartbeat heartbeat("kv-kafka", ThreadKind::kLoop);
       while (io_.run_one() > 0) {
+        heartbeat.Beat();
         ArmTimer();
       }
     });
@@ -150,9 +153,8 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
       thread_.join();
     }
     dialer_.Stop();
-    hasher_.stop();
-    hasher_.join();
-    encoder_.join();
+    hasher_.Stop();
+    encoder_.Stop();
     for (const auto& [id, peer] : std::exchange(peers_, {})) {
       peer.connection->Close("");
     }
@@ -168,6 +170,15 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
   };
 
   void Post(std::function<void()> task) { asio::post(io_, std::move(task)); }
+
+  // The front limits its jobs and needs every result, so only a stop skips one.
+  static void RunOn(WorkerPool& pool, std::function<void()> job) {
+    pool.Submit([job = std::move(job)](const absl::Status& admitted) {
+      if (!absl::IsCancelled(admitted)) {
+        job();
+      }
+    });
+  }
 
   void Admit(asio::ip::tcp::socket socket) {
     asio::error_code ignored;
@@ -375,7 +386,7 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
     }
   }
   void Encode(std::function<std::string()> work, std::function<void(std::string)> done) override {
-    asio::post(encoder_, [this, work = std::move(work), done = std::move(done)] {
+    RunOn(encoder_, [this, work = std::move(work), done = std::move(done)] {
       Post([done, bytes = work()]() mutable { done(std::move(bytes)); });
     });
   }
@@ -416,7 +427,7 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
     }
   }
   void Hash(std::function<bool()> work, std::function<void(bool)> done) override {
-    asio::post(hasher_, [this, work = std::move(work), done = std::move(done)] {
+    RunOn(hasher_, [this, work = std::move(work), done = std::move(done)] {
       Post([done, is_correct = work()] { done(is_correct); });
     });
   }
@@ -437,8 +448,8 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
   asio::steady_timer pulse_timer_{io_};
   asio::steady_timer large_timer_{io_};
   FairQueue large_requests_{/*pauses=*/true};
-  asio::thread_pool encoder_{2};  // one snapshot and one range of the log at a time
-  asio::thread_pool hasher_{1};
+  WorkerPool encoder_{"kv-kafka-encode", 2};  // one snapshot and one range of the log at a time
+  WorkerPool hasher_{"kv-kafka-hash", 1};
   PortDialer dialer_;
   AbsentNode absent_node_;
   const std::unique_ptr<NodeBackend> node_;

@@ -68,7 +68,7 @@ class KraftAdmission {
   std::map<std::string, std::string> resolved_;  // numeric addresses by host name
   std::vector<std::string> warnings_;
   TimePoint next_lookup_ = kNever;
-  WorkerPool trials_{1};  // last, because its tasks use the other members
+  WorkerPool trials_{"kv-admission", 1};  // last, because its tasks use the other members
 };
 
 }  // namespace kvorum

@@ -47,7 +47,7 @@ class OpenBackups final : private LoopDriver {
   NodeRunner& runner_;
   StallWatch& stalls_;
   Budget budget_;
-  EventLoop encoder_{"backup", Mailbox::Limits()};
+  EventLoop encoder_{"kv-backup", Mailbox::Limits(), ThreadKind::kWorker};
 };
 
 // One response to DownloadBackup. The next piece is encoded when the caller has taken the last one.

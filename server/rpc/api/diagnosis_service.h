@@ -46,7 +46,7 @@ class DiagnosisServiceImpl final
   const TrafficSource traffic_;
   const std::shared_ptr<Security> security_;
   const SuperUserCheck check_super_user_;
-  WorkerPool worker_{1};  // last, because its tasks use the other members
+  WorkerPool worker_{"kv-diagnosis", 1};  // last, because its tasks use the other members
 };
 
 }  // namespace kvorum::rpc

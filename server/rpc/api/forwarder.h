@@ -72,7 +72,7 @@ class Forwarder {
   Epoch newest_epoch_ GUARDED_BY(mutex_);   // that is known to have a leader
   std::set<std::shared_ptr<Attempt>> attempts_ GUARDED_BY(mutex_);
 
-  WorkerPool dialer_{1};  // last, because its thread uses the other members
+  WorkerPool dialer_{"kv-dialer", 1};  // last, because its thread uses the other members
 };
 
 }  // namespace kvorum::rpc

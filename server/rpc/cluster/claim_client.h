@@ -42,7 +42,7 @@ class ClaimClient {
   Mutex mutex_;
   CondVar ended_;
   std::set<ReplicaKey> asked_ GUARDED_BY(mutex_);  // whose answer has not been handled
-  WorkerPool worker_{1};                           // last, because its tasks use the other members
+  WorkerPool worker_{"kv-claim-store", 1};         // last, because its tasks use the other members
 };
 
 }  // namespace kvorum::rpc

@@ -81,8 +81,8 @@ class ClusterServiceImpl final
   const std::shared_ptr<Security> security_;
   const SuperUserCheck check_super_user_;
   // Last, because their tasks use the other members. Queries do not queue behind writes.
-  WorkerPool queries_{1};
-  WorkerPool writes_{1};
+  WorkerPool queries_{"kv-describe", 1};
+  WorkerPool writes_{"kv-bootstrap", 1};
 };
 
 }  // namespace kvorum::rpc

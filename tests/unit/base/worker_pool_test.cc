@@ -9,7 +9,7 @@ namespace kvorum {
 namespace {
 
 TEST(WorkerPoolTest, RunsTasksBesideEachOther) {
-  WorkerPool pool(2);
+  WorkerPool pool("test", 2);
   std::promise<void> first;
   std::promise<void> second;
   // The first ends only once the second has run.
@@ -23,7 +23,7 @@ TEST(WorkerPoolTest, RunsTasksBesideEachOther) {
 }
 
 TEST(WorkerPoolTest, StopCancelsWhatWaitsAndWhatComesLater) {
-  WorkerPool pool(1);
+  WorkerPool pool("test", 1);
   std::promise<void> entered;
   std::promise<void> release;
   std::atomic<int> called = 0;
@@ -52,7 +52,7 @@ TEST(WorkerPoolTest, RefusesMoreThanItsQueueHolds) {
   std::atomic<int> ran = 0;
   std::atomic<int> refused = 0;
   {
-    WorkerPool pool(1);
+    WorkerPool pool("test", 1);
     std::promise<void> entered;
     std::promise<void> release;
     pool.Submit([&](const absl::Status&) {
