@@ -90,7 +90,7 @@ class Storage {
   // is removed meanwhile), OutOfRange past its end, DataLoss if its CRC does not match.
   virtual void ReadSnapshotChunk(const SnapshotId& id, int64_t index, ChunkDone done) = 0;
 
-  // Asks the file system.
+  // Asks the file system. It also detects a deleted directory (storage rule W4).
   virtual void MeasureSpace(SpaceDone done) = 0;
 };
 

@@ -7,6 +7,7 @@
 
 #include "server/base/check.h"
 #include "server/base/mutants.h"
+#include "storage/deleted_directory.h"
 #include "storage/snapshot_rules.h"
 
 namespace kvorum {
@@ -267,7 +268,9 @@ void EffectExecutor::Finish(raft::RequestToken token, raft::RaftResponse respons
 }
 
 void EffectExecutor::Fail(const absl::Status& status) {
-  if (!std::exchange(failed_, true)) {
+  if (IsDirectoryDeleted(status)) {
+    ports_.target.OnDirectoryDeleted(status);
+  } else if (!std::exchange(failed_, true)) {
     ports_.host.OnStorageFailure(status);
   }
 }

@@ -30,6 +30,8 @@ class EffectTarget {
   virtual void OnCopyGivenUp(Now now, const SnapshotId& id, const absl::Status& status) = 0;
   // Something of raft's own was carried out.
   virtual void OnDone(Now now, raft::Event event) = 0;
+  // The storage has reported that the data directory is deleted. It can do so repeatedly.
+  virtual void OnDirectoryDeleted(const absl::Status& /*status*/) {}
 };
 
 // The one place where the order of effects is decided. Owned by Node; loop thread only.
@@ -81,6 +83,7 @@ class EffectExecutor {
   // After a storage failure, or once this replica is retired, nothing is sent, written or answered
   // any more.
   bool failed() const { return failed_; }
+  // A deleted directory does not count as a failure, but the operation never completes.
   void Fail(const absl::Status& status);
 
  private:

@@ -62,6 +62,7 @@ class Node::Target : public EffectTarget {
     node_.Step(now, raft::SnapshotFrozen{id, /*is_good=*/false});
   }
   void OnDone(Now now, raft::Event event) override { node_.Step(now, std::move(event)); }
+  void OnDirectoryDeleted(const absl::Status& status) override { node_.OnDirectoryDeleted(status); }
   void OnHighWatermark(Now now) override { node_.ApplyCommitted(now); }
   void OnReadConfirmed(Now now, const raft::ReadConfirmed& read) override {
     node_.read_offsets_.OnConfirmed(now, read);
@@ -359,14 +360,15 @@ void Node::MaybeFinishDraining(Now now) {
 }
 
 bool Node::is_shut_down() const {
-  return executor_.failed() ||
+  // After a deletion, some requests wait for writes that never complete.
+  return executor_.failed() || (is_raft_stopping_ && serving_state_.is_directory_deleted()) ||
          (is_raft_stopping_ && core_.is_shut_down() && !read_offsets_.is_confirming() &&
           quorum_changes_.empty() && history_.is_idle() && executor_.unanswered_requests() == 0);
 }
 
 bool Node::accepts_commands() const {
   const size_t pending = executor_.inflight_bytes() + appender_->bytes();
-  return pending < config_.max_inflight_append_bytes &&
+  return (pending < config_.max_inflight_append_bytes || serving_state_.is_directory_deleted()) &&
          (!core_.is_leader() || serving_state_.is_draining() ||
           disk_space_.MayAppend(static_cast<int64_t>(pending)));
 }
@@ -402,6 +404,9 @@ void Node::PublishLeader() {
 }
 
 void Node::EndTurn(Now now) {
+  if (serving_state_.is_directory_deleted()) {
+    BeginShutdown(now);
+  }
   controller_.TraceTurn(now);
   // Executing effects can cause new ones, such as an activation or the answer to a read.
   while (!executor_.failed()) {

@@ -173,6 +173,8 @@ class Node {
   void MaybeMeasureDisk(Now now);
   void OnDiskMeasured(Now now, const absl::StatusOr<DiskSpace>& space);
   void MaybeLetOthersLead(Now now);
+  // Makes the node leave the quorum as in a shutdown. It still describes itself and serves backups.
+  void OnDirectoryDeleted(const absl::Status& status);
 
   // --- memory (node_memory.cc) ---
   void SetMemoryCapacity(int64_t bytes);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/node/node.h"
+#include "storage/deleted_directory.h"
 
 namespace kvorum {
 namespace {
@@ -43,6 +44,9 @@ void Node::MaybeMeasureDisk(Now now) {
 void Node::OnDiskMeasured(Now now, const absl::StatusOr<DiskSpace>& space) {
   if (!space.ok()) {
     disk_space_.OnUnknown(now.now);
+    if (IsDirectoryDeleted(space.status())) {
+      OnDirectoryDeleted(space.status());
+    }
     return;
   }
   if (disk_space_.OnMeasured(now.now, *space, snapshots_.ExpectedBytes(*applier_.image()))) {
@@ -56,6 +60,13 @@ void Node::OnDiskMeasured(Now now, const absl::StatusOr<DiskSpace>& space) {
   executor_.SetSpareDisk(disk_space_.spare_bytes());
   MaybeMakeSnapshot(now);
   MaybeLetOthersLead(now);
+}
+
+void Node::OnDirectoryDeleted(const absl::Status& status) {
+  if (!serving_state_.is_directory_deleted()) {
+    serving_state_.NoteDirectoryDeleted();
+    ports_.observer.OnDirectoryDeleted(status);
+  }
 }
 
 bool Node::IsLoading() const {

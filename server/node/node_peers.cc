@@ -9,7 +9,7 @@ namespace kvorum {
 
 void Node::HandleRaftRequest(Now now, raft::RaftRequest request,
                              std::function<void(raft::RaftResponse)> done) {
-  if (executor_.failed()) {
+  if (executor_.failed() || serving_state_.is_directory_deleted()) {
     return;
   }
   const raft::RequestHeader& header = HeaderOf(request);

@@ -101,6 +101,8 @@ class NodeObserver {
   virtual void OnReadiness(bool is_ready) = 0;
   // This node is exposed and has applied a tenant's credential, so its process must end.
   virtual void OnCredentialsExposed() {}
+  // The data directory is deleted, so this node has left the quorum. Its process must keep running.
+  virtual void OnDirectoryDeleted(const absl::Status&) {}
   // A frozen snapshot can't be read any more. The node goes on, and puts a new one in its place.
   virtual void OnSnapshotDamaged(const SnapshotId&, const absl::Status&) {}
   // A snapshot that was made or received here could not be written: another is tried later.

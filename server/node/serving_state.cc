@@ -50,6 +50,11 @@ absl::Status ServingState::ShuttingDown() {
 }
 
 absl::Status ServingState::CheckServes() const {
+  if (is_directory_deleted_) {
+    return MakeError(ErrorReason::SHUTTING_DOWN,
+                     "the data directory of this controller was deleted; use another controller, "
+                     "and run `kvorumctl status` before you restart this one");
+  }
   return is_draining_ || has_failed() ? ShuttingDown() : absl::OkStatus();
 }
 

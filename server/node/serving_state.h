@@ -34,7 +34,7 @@ class ServingState {
 
   // Returns INCONSISTENT_CLUSTER_ID if `cluster_id` is neither empty nor this cluster's id.
   absl::Status CheckCluster(const std::string& cluster_id) const;
-  // Returns SHUTTING_DOWN if this node is stopping or has failed.
+  // Returns SHUTTING_DOWN if this node is stopping, has failed or has lost its directory.
   absl::Status CheckServes() const;
   static absl::Status ShuttingDown();
   // Returns an error if this node has no leader, and its peers have another history or generation.
@@ -59,12 +59,15 @@ class ServingState {
   bool has_caught_up() const { return has_caught_up_; }
   void BeginDraining() { is_draining_ = true; }
   bool is_draining() const { return is_draining_; }
+  void NoteDirectoryDeleted() { is_directory_deleted_ = true; }
+  bool is_directory_deleted() const { return is_directory_deleted_; }
   bool has_failed() const { return facts_.executor.failed(); }
 
  private:
   const Facts facts_;
   bool has_caught_up_ = false;
   bool is_draining_ = false;
+  bool is_directory_deleted_ = false;
 };
 
 }  // namespace kvorum

@@ -14,6 +14,7 @@
 #include "storage/datadir/meta_properties.h"
 #include "storage/log_verifier.h"
 #include "storage/rocksdb/committed_row.h"
+#include "storage/rocksdb/deletion_watch.h"
 #include "storage/rocksdb/fail_stop_file_system.h"
 #include "storage/rocksdb/key_codec.h"
 #include "storage/rocksdb/link_fallback_file_system.h"
@@ -83,7 +84,8 @@ RocksDbStorage::RocksDbStorage(RocksDbStorageOptions options)
       room_(options_.data_dir, options_.memtable_bytes),
       batch_(/*reserved_bytes=*/0, /*max_bytes=*/0, kProtectionBytesPerKey,
              /*default_cf_ts_sz=*/0) {
-  log_ends_ = std::make_shared<LogEndFileSystem>(PlainFileSystem(options_));
+  deletions_ = std::make_shared<DeletionWatch>(PlainFileSystem(options_), options_.data_dir);
+  log_ends_ = std::make_shared<LogEndFileSystem>(deletions_);
   const auto zeroed_wals = std::make_shared<ZeroedWalFileSystem>(log_ends_, [this](int64_t bytes) {
     const absl::StatusOr<DiskSpace> space = room_.Measure();
     return space.ok() && space->free_bytes - bytes >= space->needed_bytes;
@@ -109,7 +111,7 @@ RocksDbStorage::~RocksDbStorage() {
   }
   if (commit_thread_ != nullptr) {
     commit_thread_->Stop();
-    if (!fatal_reported_.load()) {
+    if (!fatal_reported_.load() && !deletions_->is_deleted()) {
       // Not doing it costs the next start nothing but some of its suspicion.
       guard_->Finish().IgnoreError();
     }
@@ -233,6 +235,7 @@ absl::StatusOr<RecoveredState> RocksDbStorage::Recover() {
 
 absl::Status RocksDbStorage::StartWriting(RecoveredState& state) {
   KVORUM_RETURN_IF_ERROR(ReconcileWithGuard(state));
+  deletions_->WatchGuard();
   maker_ = std::make_unique<WorkerPool>("kv-snapshot", 1);
   maker_->Submit([](const absl::Status& go) {
     if (go.ok()) {
@@ -243,8 +246,12 @@ absl::Status RocksDbStorage::StartWriting(RecoveredState& state) {
   commit_thread_ = std::make_unique<CommitThread>(
       options_.limits,
       CommitThread::Callbacks{
-          .write = [this](std::vector<CommitRequest>& group) { return WriteGroup(group); },
-          .after_group = [this] { return guard_->Raise(/*now=*/false); },
+          .write =
+              [this](std::vector<CommitRequest>& group) {
+                return deletions_->is_deleted() ? deletions_->Check()
+                                                : deletions_->Explain(WriteGroup(group));
+              },
+          .after_group = [this] { return deletions_->Explain(guard_->Raise(/*now=*/false)); },
           .on_error = [this](const absl::Status& status) { ReportFatal(status); }});
   return absl::OkStatus();
 }
@@ -321,8 +328,8 @@ int64_t RocksDbStorage::UnflushedBytes() const {
 
 void RocksDbStorage::MeasureSpace(SpaceDone done) {
   receiver_->Submit([this, done = std::move(done)](const absl::Status& go) {
-    if (!go.ok()) {
-      done(go);
+    if (const absl::Status status = go.ok() ? deletions_->Check() : go; !status.ok()) {
+      done(status);
       return;
     }
     const absl::StatusOr<DiskSpace> space = room_.Adjust(UnflushedBytes());
@@ -334,7 +341,8 @@ void RocksDbStorage::MeasureSpace(SpaceDone done) {
 }
 
 void RocksDbStorage::ReportFatal(const absl::Status& status) {
-  if (!fatal_reported_.exchange(true)) {
+  // After a deletion, an exit would destroy the last copy of the data (storage rule W4).
+  if (deletions_->Check().ok() && !fatal_reported_.exchange(true)) {
     if (absl::IsResourceExhausted(status)) {
       room_.ReleaseBallast();  // for the next start
     }
@@ -437,7 +445,8 @@ void RocksDbStorage::Submit(StorageWrite write, WriteDone done) {
 void RocksDbStorage::Read(const LogRange& range, ReadDone done) {
   readers_->Submit([this, range, done = std::move(done)](const absl::Status& go) {
     if (go.ok()) {
-      done(log_->Read(range));
+      auto batches = log_->Read(range);
+      done(batches.ok() ? std::move(batches) : deletions_->Explain(batches.status()));
     } else {
       done(go);
     }
@@ -465,7 +474,7 @@ void RocksDbStorage::MakeSnapshot(SnapshotManifest manifest, const ChunkSource& 
   }
   const auto snapshot = snapshots_->WriteChunks(std::move(manifest), pace_.Slowed(next_chunk));
   if (!snapshot.ok()) {
-    done(snapshot.status());
+    done(deletions_->Explain(snapshot.status()));
     return;
   }
   Freeze(*snapshot, [this, done, manifest = snapshot->manifest](const absl::Status& status) {
@@ -481,7 +490,7 @@ void RocksDbStorage::WriteSnapshotChunk(const SnapshotId& id, int64_t index, std
                                         WriteDone done) {
   receiver_->Submit(
       [this, id, index, chunk = std::move(chunk), done = std::move(done)](const absl::Status& go) {
-        done(go.ok() ? snapshots_->AddReceived(id, index, chunk) : go);
+        done(go.ok() ? deletions_->Explain(snapshots_->AddReceived(id, index, chunk)) : go);
       });
 }
 
@@ -495,7 +504,7 @@ void RocksDbStorage::FreezeSnapshot(const SnapshotManifest& manifest, WriteDone 
     if (snapshot.ok()) {
       Freeze(*snapshot, done);
     } else {
-      done(snapshot.status());
+      done(deletions_->Explain(snapshot.status()));
     }
   });
 }
@@ -528,7 +537,8 @@ void RocksDbStorage::DeleteSnapshot(const SnapshotId& id, WriteDone done) {
 void RocksDbStorage::ReadSnapshotChunk(const SnapshotId& id, int64_t index, ChunkDone done) {
   readers_->Submit([this, id, index, done = std::move(done)](const absl::Status& go) {
     if (go.ok()) {
-      done(snapshots_->ReadChunk(id, index));
+      auto chunk = snapshots_->ReadChunk(id, index);
+      done(chunk.ok() ? std::move(chunk) : deletions_->Explain(chunk.status()));
     } else {
       done(go);
     }

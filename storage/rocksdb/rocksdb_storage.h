@@ -23,6 +23,7 @@
 
 namespace kvorum {
 
+class DeletionWatch;
 class LogEndFileSystem;
 
 // Of everything below a data directory's meta.properties.
@@ -86,6 +87,7 @@ class RocksDbStorage : public Storage {
   std::atomic<bool> fatal_reported_ = false;
   std::atomic<bool> is_closing_ = false;
   std::shared_ptr<LogEndFileSystem> log_ends_;  // a layer of env_
+  std::shared_ptr<DeletionWatch> deletions_;    // likewise
   std::unique_ptr<rocksdb::Env> env_;
   std::unique_ptr<Database> log_database_;
   std::unique_ptr<Database> snapshot_database_;
