@@ -225,8 +225,7 @@ void PrintText(const v1::RecoveryReport& report) {
         "To continue without them, start the observer on {}, save its state, and restore that on "
         "empty controllers:\n"
         "  kvorumctl --endpoints OBSERVER backup save --stale FILE\n"
-        "  kvorumctl --endpoints CONTROLLERS cluster init --from-backup FILE\n"
-        "Without a leader, a restarted observer serves only the state of its latest snapshot.\n",
+        "  kvorumctl --endpoints CONTROLLERS cluster init --from-backup FILE\n",
         report.best_data_dir());
   }
 }

@@ -52,11 +52,11 @@ AuthorizationResult ClientRequests::AuthorizeLocally(const Request& request,
 }
 
 template <typename Request>
-absl::Status ClientRequests::CheckMayAsk(const Request& request, const RequestContext& context,
-                                         bool allows_superseded) const {
+absl::Status ClientRequests::CheckMayAsk(const Request& request,
+                                         const RequestContext& context) const {
   absl::Status status = ports_.serving_state.CheckCluster(request.cluster_id());
   status.Update(ports_.serving_state.CheckServes());
-  status.Update(allows_superseded ? absl::OkStatus() : ports_.serving_state.CheckNotSuperseded());
+  status.Update(ports_.serving_state.CheckNotSuperseded());
   return status.ok() ? AuthorizeLocally(request, context).status : status;
 }
 
@@ -365,32 +365,54 @@ v1::BackupHead ClientRequests::HeadOfBackup(Now now, const MetadataImage& image)
   return head;
 }
 
+BackupSource ClientRequests::SourceOfBackup(Now now,
+                                            const std::shared_ptr<const MetadataImage>& image,
+                                            const RequestContext& context) {
+  const auto saved = ImageForBackup(image);
+  return {HeadOfBackup(now, *saved), saved, downloads_.Add(context.caller)};
+}
+
+void ClientRequests::DownloadWholeLog(Now now, const v1::DownloadBackupRequest& request,
+                                      const RequestContext& context, Done<BackupSource> done) {
+  const ServingState& state = ports_.serving_state;
+  absl::Status status = state.CheckCluster(request.cluster_id());
+  if (!state.is_directory_deleted()) {
+    status.Update(state.CheckServes());
+  }
+  // An operator saves both of two rival histories before choosing one, also the one without a
+  // leader.
+  if (!ports_.core.yielded_to().has_value() && !ports_.core.has_heard_rival(TimePoint::min())) {
+    status.Update(state.CheckNotSuperseded());
+  }
+  if (!status.ok()) {
+    done(std::move(status));
+    return;
+  }
+  ports_.log_end_image.Build([=, this, done = std::move(done)](const auto& image) {
+    // After a restart, the committed image lacks the ACLs that are only in the log.
+    const absl::Status allowed =
+        image.ok()
+            ? Authorize(ports_.access, AuthorizationContext(**image), context.caller, request)
+                  .status
+            : image.status();
+    allowed.ok() ? done(SourceOfBackup(now, *image, context)) : done(allowed);
+  });
+}
+
 void ClientRequests::HandleDownloadBackup(Now now, const v1::DownloadBackupRequest& request,
                                           const RequestContext& context, Done<BackupSource> done) {
   const v1::ReadOptions& options = request.options();
-  const bool is_local =
-      options.consistency() == v1::CONSISTENCY_LOCAL && !options.has_min_position();
-  // An operator saves both of two rival histories before choosing one, also the one without a
-  // leader.
-  const bool is_contested =
-      is_local && !ports_.serving_state.CheckNotSuperseded().ok() &&
-      (ports_.core.yielded_to().has_value() || ports_.core.has_heard_rival(TimePoint::min()));
-  const auto give = [=, this, done = std::move(done)](absl::Status status) {
-    status.Update(CheckMayAsk(request, context, /*allows_superseded=*/is_contested));
-    if (status.ok()) {
-      const auto image = ImageForBackup(ports_.applier.image());
-      done(BackupSource{HeadOfBackup(now, *image), image, downloads_.Add(context.caller)});
-    } else {
-      done(std::move(status));
-    }
-  };
-  // A restarted node without a leader knows only its snapshot to be committed. That state is old,
-  // but it can be the best one available.
-  if (is_local && (is_contested || !ports_.serving_state.has_caught_up()) &&
-      ports_.applier.applied_end() > Offset(0)) {
-    give(absl::OkStatus());
+  // After a disaster, the end of the log can hold acknowledged writes whose commit this node has
+  // not learned of. A restarted node knows only its snapshot to be committed.
+  if (options.consistency() == v1::CONSISTENCY_LOCAL && !options.has_min_position() &&
+      ports_.core.log_end_offset() > Offset(0) && !ports_.serving_state.IsActiveController()) {
+    DownloadWholeLog(now, request, context, std::move(done));
     return;
   }
+  const auto give = [=, this, done = std::move(done)](absl::Status status) {
+    status.Update(CheckMayAsk(request, context));
+    status.ok() ? done(SourceOfBackup(now, ports_.applier.image(), context)) : done(status);
+  };
   RequestContext until = context;
   until.deadline = DeadlineOf(now, context) - kReplyMargin;
   WhenNewEnough(

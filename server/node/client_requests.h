@@ -19,6 +19,7 @@
 #include "server/node/commit_history.h"
 #include "server/node/content_digests.h"
 #include "server/node/known_peers.h"
+#include "server/node/log_end_image.h"
 #include "server/node/open_downloads.h"
 #include "server/node/ports.h"
 #include "server/node/promotions.h"
@@ -66,6 +67,7 @@ class ClientRequests {
     StepRaft step_raft;
     const AccessPolicy& access;
     const Promotions& promotions;
+    LogEndImage& log_end_image;
   };
   // `default_timeout` applies to requests without a deadline.
   ClientRequests(Ports ports, Duration default_timeout)
@@ -172,8 +174,7 @@ class ClientRequests {
   AuthorizationResult AuthorizeLocally(const Request& request, const RequestContext& context) const;
   // Checks that this node is serving and that the caller is authorized.
   template <typename Request>
-  absl::Status CheckMayAsk(const Request& request, const RequestContext& context,
-                           bool allows_superseded = false) const;
+  absl::Status CheckMayAsk(const Request& request, const RequestContext& context) const;
   // Calls `go_on` once the applied state is as recent as `options` require.
   void WhenNewEnough(Now now, const std::string& cluster_id, const v1::ReadOptions& options,
                      const RequestContext& context, Done<controller::QueryReply> go_on);
@@ -183,6 +184,11 @@ class ClientRequests {
                         Done<Response> done,
                         std::function<void(controller::BalanceDriver&, Done<Response>)> ask);
   v1::BackupHead HeadOfBackup(Now now, const MetadataImage& image) const;
+  BackupSource SourceOfBackup(Now now, const std::shared_ptr<const MetadataImage>& image,
+                              const RequestContext& context);
+  // Answers with the state at the end of the local log, which can include uncommitted records.
+  void DownloadWholeLog(Now now, const v1::DownloadBackupRequest& request,
+                        const RequestContext& context, Done<BackupSource> done);
   // Wraps `done` so that the reply gets this node's response header.
   template <typename T>
   Done<T> WithHeader(Done<T> done) const;

@@ -137,7 +137,7 @@ Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Rand
                config_.controller.budgets),
       requests_({config_.raft, core_, applier_, peers_, serving_state_, controller_, read_offsets_,
                  reads_, quorum_changes_, snapshots_, digests_, history_, ports.observer,
-                 step_raft_, config_.controller.access, promotions_},
+                 step_raft_, config_.controller.access, promotions_, log_end_image_},
                 config_.controller.default_command_timeout),
       forwarder_({core_, applier_, serving_state_, controller_, read_offsets_, ports.transport,
                   ports.host, [this] { return accepts_commands(); }},
@@ -263,6 +263,7 @@ void Node::OnApplied(Now now) {
   controller_.OnCommitted(now, applier_.image());
   reads_.OnApplied(now);
   requests().OnApplied();
+  log_end_image_.OnApplied();
   MaybeActivate(now);
 }
 
@@ -357,6 +358,7 @@ void Node::MaybeFinishDraining(Now now) {
   forwarder_.Stop();
   snapshots_.FailWaiting(ServingState::ShuttingDown());
   digests_.FailWaiting(ServingState::ShuttingDown());
+  log_end_image_.FailWaiting(ServingState::ShuttingDown());
 }
 
 bool Node::is_shut_down() const {

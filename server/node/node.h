@@ -29,6 +29,7 @@
 #include "server/node/effect_executor.h"
 #include "server/node/freshness_tracker.h"
 #include "server/node/known_peers.h"
+#include "server/node/log_end_image.h"
 #include "server/node/log_meter.h"
 #include "server/node/memory_source.h"
 #include "server/node/pinned_pages.h"
@@ -221,6 +222,8 @@ class Node {
   QuorumChanges quorum_changes_;
   CommitHistory history_;
   Promotions promotions_{config_.promotion, config_.raft};
+  LogEndImage log_end_image_{{ports_.storage, ports_.host, core_, recent_, applier_, snapshots_},
+                             config_.is_exposed};
   ClientRequests requests_;
   WriteForwarder forwarder_;
   TenantLeaseQueries tenant_leases_{{core_, serving_state_, controller_, read_offsets_}};

@@ -333,11 +333,11 @@ class StandbyTest(SiteTest):
         site.start(3, *observer)
         wait_for(lambda: site.try_shell(f"{standby} backup save --stale restarted").returncode == 0, "the backup")
         site.discard(3)
-        for backup, key in ("running", "later"), ("restarted", "key"):
+        for backup in "running", "restarted":
             site.nodes[2].kill()
             shutil.rmtree(site.data_dir(2))
             site.init("--from-backup", site.box.folder / backup)
-            site.ctl("entry", "get", key)
+            site.ctl("entry", "get", "later")
 
 
 if __name__ == "__main__":

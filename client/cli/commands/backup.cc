@@ -239,7 +239,8 @@ void AddBackupCommands(CLI::App& app, CommandContext& context) {
               &SaveBackup, args);
   save->add_option("file", args->file, "Write to this file, or - for standard output")->required();
   save->add_flag("--stale", args->is_stale,
-                 "Save one controller's state, even without a leader. It may lack recent writes");
+                 "Save one controller's whole log, even without a leader. It may lack recent "
+                 "writes, or include uncommitted ones");
   const auto file = std::make_shared<std::string>();
   CLI::App* check =
       noun->add_subcommand("check", "Verify a backup offline and summarize its contents");
