@@ -129,8 +129,10 @@ void AddressMonitor::Check(Target& target) {
                               .has_empty_directory = check.has_empty_directory,
                               .since = began,
                               .other_directory_id = check.other_directory_id};
-  runner_.Tell(
-      [id = voter.key.node_id, result](Node& node, Now) { RecordCheck(id, result, node.peers()); });
+  runner_.Tell([id = voter.key.node_id, result, process = check.process](Node& node, Now) {
+    RecordCheck(id, result, node.peers());
+    node.peers().NoteProcess(id, process);
+  });
 }
 
 }  // namespace kvorum

@@ -14,7 +14,8 @@ namespace kvorum {
 
 // While this node leads, checks that every other voter answers at its address in the voter set, and
 // reports failures to the node. Raft cannot detect a wrong address before the next election,
-// because followers open the connections. Owned by the composition root. It runs on its own thread.
+// because followers open the connections. The answers also carry the faults of the voters'
+// processes. Owned by the composition root. It runs on its own thread.
 class AddressMonitor {
  public:
   // `runner` must outlive this object.

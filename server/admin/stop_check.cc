@@ -51,6 +51,12 @@ HttpEndpoint::Answer AnswerStopCheck(ClusterOverview& source, const std::string&
   if (overview.ok() && !overview->has_quorum()) {
     return {.status = kServiceUnavailable, .body = "this controller is too busy to answer\n"};
   }
+  // Without a leader, the overview is this controller's own.
+  if (overview.ok() && !overview->quorum().active_controller() &&
+      overview->quorum().process().directory_deleted()) {
+    return {.status = kServiceUnavailable,
+            .body = "the data directory was deleted, so save a backup with --stale first\n"};
+  }
   if (overview.ok() && IsNeededForMajority(*overview, directory_id)) {
     return {.status = kServiceUnavailable, .body = "the quorum would fail without this voter\n"};
   }

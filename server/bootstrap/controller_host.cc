@@ -94,6 +94,11 @@ void ControllerHost::RejectRequests() {
 v1::DescribeNodeResponse ControllerHost::Describe() const {
   v1::DescribeNodeResponse description = source_->Describe();
   description.set_is_ready(member_ != nullptr && member_->is_ready());
+  if (const v1::ProcessHealth process =
+          member_ == nullptr ? v1::ProcessHealth() : member_->DescribeProcess();
+      process.ByteSizeLong() > 0) {
+    *description.mutable_process() = process;
+  }
   if (!description.initialized()) {
     survey_.AddPositionsTo(description);
   }

@@ -32,6 +32,8 @@ class Member {
 
   // Returns true if it has caught up with a leader that has its majority.
   virtual bool is_ready() const = 0;
+  // Returns the faults of this process, without waiting for any loop.
+  virtual v1::ProcessHealth DescribeProcess() const = 0;
   // Returns nullopt if the node loop does not answer in time.
   virtual std::optional<MemberFacts> ReadFacts() = 0;
   // Tells the node whether MemberFacts::inherits_vote is stored.

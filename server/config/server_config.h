@@ -23,6 +23,7 @@ struct ServerConfig {
   std::optional<int32_t> node_id;  // absent: whatever the directory says
   bool observer = false;           // serves streams and reads, is never to be a voter
   bool auto_join = false;
+  std::optional<int32_t> standby_node_id;
 
   HostPort client_listener{"127.0.0.1", 7400};
   std::optional<HostPort> client_advertised;  // absent: the listener, or this machine's host name
@@ -110,6 +111,7 @@ struct ServerConfig {
   int64_t disk_reserve_bytes = 0;  // 0: by the size of the disk and of the snapshots
 
   Duration shutdown_timeout = std::chrono::milliseconds(3000);
+  Duration stuck_loop_timeout = std::chrono::seconds(10);
   LogLevel log_level = LogLevel::kInfo;
   bool logs_json = false;
 

@@ -222,16 +222,27 @@ absl::Status SetClusterId(const Setting& setting, std::string_view text, ServerC
   return absl::OkStatus();
 }
 
-absl::Status SetNodeId(const Setting& setting, std::string_view text, ServerConfig& config) {
-  if (Unquote(text).empty()) {
-    config.node_id = std::nullopt;
-    return absl::OkStatus();
-  }
-  const absl::StatusOr<int64_t> value = CheckRange(setting, text, ParseWhole(text), "");
-  if (value.ok()) {
-    config.node_id = static_cast<int32_t>(*value);
-  }
-  return value.status();
+template <std::optional<int32_t> ServerConfig::* kMember>
+constexpr Setting NodeIdSetting(std::string_view name, std::string_view help) {
+  return {name,
+          help,
+          [](const ServerConfig& config) {
+            return (config.*kMember).has_value() ? fmt::format("{}", *(config.*kMember))
+                                                 : std::string();
+          },
+          [](const Setting& setting, std::string_view text, ServerConfig& config) {
+            if (Unquote(text).empty()) {
+              config.*kMember = std::nullopt;
+              return absl::OkStatus();
+            }
+            const absl::StatusOr<int64_t> value = CheckRange(setting, text, ParseWhole(text), "");
+            if (value.ok()) {
+              config.*kMember = static_cast<int32_t>(*value);
+            }
+            return value.status();
+          },
+          0,
+          INT32_MAX};
 }
 
 absl::Status SetHttpPage(const Setting& setting, std::string_view text, ServerConfig& config) {
@@ -329,13 +340,10 @@ constexpr auto kSettings = std::to_array<Setting>({
      [](const ServerConfig& config) { return config.data_dir; }, SetDataDir},
     {"cluster-id", "Refuse a data directory of another cluster; empty: accept any",
      [](const ServerConfig& config) { return config.cluster_id; }, SetClusterId},
-    {"node-id",
-     "Refuse a data directory of another node, and wait for `kvorumctl cluster init` on an empty "
-     "one; empty: accept any formatted directory",
-     [](const ServerConfig& config) {
-       return config.node_id.has_value() ? fmt::format("{}", *config.node_id) : std::string();
-     },
-     SetNodeId, 0, INT32_MAX},
+    NodeIdSetting<&C::node_id>(
+        "node-id",
+        "Refuse a data directory of another node, and wait for `kvorumctl cluster init` on an "
+        "empty one; empty: accept any formatted directory"),
     SwitchSetting<&C::observer>(
         "observer",
         "Follow the quorum at quorum-bootstrap-servers and serve streams and reads without voting; "
@@ -344,6 +352,10 @@ constexpr auto kSettings = std::to_array<Setting>({
         "auto-join",
         "Join the working quorum at quorum-bootstrap-servers from an empty directory, and become a "
         "voter; the leader needs this setting too"),
+    NodeIdSetting<&C::standby_node_id>(
+        "standby-node-id",
+        "Report a problem if the observer with this node id stops fetching; set it on all voters; "
+        "empty: no standby"),
     AddressSetting<&C::client_listener>("client-listener",
                                         "Listen for brokers and clients on this host:port. If it "
                                         "is unset, client-advertised or required TLS changes the "
@@ -566,6 +578,10 @@ constexpr auto kSettings = std::to_array<Setting>({
         "Cut the tenants' histories, and then refuse their new keys, to stay within this memory; "
         "0: the limit of the cgroup, or the memory of the machine",
         0, 1048576 * 64 * kMiB),
+    MillisSetting<&C::stuck_loop_timeout>("stuck-loop-timeout-ms",
+                                          "Fail readiness if a loop has not turned for this long, "
+                                          "and liveness after 30 times as long",
+                                          2'000, 3'600'000),
     MillisSetting<&C::shutdown_timeout>(
         "shutdown-timeout-ms",
         "Wait up to this long to hand over leadership during a graceful shutdown", 10, 600'000),

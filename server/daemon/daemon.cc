@@ -32,6 +32,7 @@
 #include "server/observability/node_metrics.h"
 #include "server/offline/format.h"
 #include "server/offline/offline_replica.h"
+#include "server/rpc/transport/shared_loop_heartbeat.h"
 #include "server/security/access_policy.h"
 #include "storage/datadir/export_marker.h"
 #include "storage/rocksdb/rocksdb_storage.h"
@@ -56,6 +57,7 @@ NodeConfig MakeNodeConfig(const ServerConfig& config, const MetaProperties& prop
   if (const std::optional<HostPort> kafka = KafkaEndpoint(config)) {
     node.kafka_endpoint = {kafka->host, kafka->port};
   }
+  node.standby = config.standby_node_id.transform([](int32_t id) { return NodeId(id); });
   node.promotion.kafka_directory_id = config.kafka_directory_id;
   node.promotion.auto_join = config.auto_join;
   for (const auto& [id, address] : config.static_voters) {
@@ -238,7 +240,7 @@ Daemon::Daemon(ServerConfig config, MetaProperties properties, std::unique_ptr<C
       host_(std::move(host)),
       refusal_log_(metrics_),
       raft_observer_(properties_.node_id, metrics_),
-      observers_(raft_observer_, health_),
+      observers_(raft_observer_, health_, monitor_),
       runner_(static_cast<size_t>(config_.request_queue_max)),
       peer_loop_("kv-peers",
                  [this](absl::FunctionRef<void()> run) {
@@ -363,6 +365,8 @@ void Daemon::StartNode() {
                  .seed = seed,
                  .listener = kafka_ == nullptr ? listener : &kafka_->feed(),
                  .flush_peers = [this] { peer_loop_.Flush(); }});
+  rpc::StartHeartbeat("kv-peers", peer_loop_);
+  monitor_.Start();
 }
 
 std::optional<MemberFacts> Daemon::ReadFacts() {
@@ -429,13 +433,8 @@ absl::Status Daemon::Listen() {
 
 absl::Status Daemon::ListenForHttp() {
   HttpEndpoint::Pages pages = {
-      {"/livez", [](const auto&) { return HttpEndpoint::Answer{.body = "ok\n"}; }},
-      {"/readyz",
-       [this](const auto&) {
-         return health_.is_ready()
-                    ? HttpEndpoint::Answer{.body = "ok\n"}
-                    : HttpEndpoint::Answer{.status = 503, .body = "no leader is known\n"};
-       }},
+      {"/livez", [this](const auto&) { return monitor_.AnswerLiveness(); }},
+      {"/readyz", [this](const auto&) { return monitor_.AnswerReadiness(); }},
       {"/voterz",
        [this](const auto&) {
          const std::optional<MemberFacts> facts = ReadFacts();
@@ -463,6 +462,7 @@ HttpEndpoint::Answer Daemon::Scrape() {
   MetricSnapshot page;
   AddNode(runner_, page);
   metrics_.AddTo(page);
+  monitor_.AddTo(page);
   const auto kafka = kafka_ == nullptr ? kafka::KafkaListener::Numbers() : kafka_->numbers();
   page.Add("kvorum_kafka_connections", static_cast<double>(kafka.connections));
   page.Add("kvorum_kafka_connection_errors_total", static_cast<double>(kafka.rejections));
@@ -501,6 +501,7 @@ void Daemon::LogState() {
 }
 
 bool Daemon::Shutdown(const std::function<void()>& on_node_stopped) {
+  monitor_.Stop();
   health_.BeginShutdown();
   if (etcd_ != nullptr) {
     etcd_->Stop();  // its last calls still need the node

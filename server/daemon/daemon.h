@@ -8,6 +8,7 @@
 #include "absl/status/status.h"
 #include "server/admin/address_monitor.h"
 #include "server/admin/cluster_overview.h"
+#include "server/admin/process_monitor.h"
 #include "server/bootstrap/claim_store.h"
 #include "server/bootstrap/controller_host.h"
 #include "server/bootstrap/self_description.h"
@@ -56,6 +57,7 @@ class Daemon final : public Member {
   const std::string& client_endpoint() const { return client_endpoint_; }
 
   bool is_ready() const override { return health_.is_ready(); }
+  v1::ProcessHealth DescribeProcess() const override { return monitor_.Describe(); }
   std::optional<MemberFacts> ReadFacts() override;
   void SetInheritsVote(bool is_stored) override;
   void SetMayBeUnused(bool may_be_unused) override;
@@ -76,12 +78,16 @@ class Daemon final : public Member {
   // Forwards to everybody who observes the node.
   class Observers : public NodeObserver {
    public:
-    Observers(RaftObserver& log, rpc::Health& health) : log_(log), health_(health) {}
+    Observers(RaftObserver& log, rpc::Health& health, ProcessMonitor& monitor)
+        : log_(log), health_(health), monitor_(monitor) {}
     void OnRaftTrace(const raft::RaftTrace& trace) override;
     void OnLeadership(const raft::LeadershipChange& change) override;
     void OnActiveController(Epoch epoch, bool active) override;
     void OnReadiness(bool is_ready) override;
     void OnCredentialsExposed() override;
+    void OnDirectoryDeleted(const absl::Status& status) override {
+      monitor_.OnDirectoryDeleted(status);
+    }
     void OnSnapshotDamaged(const SnapshotId& id, const absl::Status& status) override;
     void OnSnapshotGivenUp(const absl::Status& status) override;
     void OnDiskLevel(const DiskSpaceMonitor& room) override;
@@ -96,6 +102,7 @@ class Daemon final : public Member {
    private:
     RaftObserver& log_;
     rpc::Health& health_;
+    ProcessMonitor& monitor_;
   };
 
   Daemon(ServerConfig config, MetaProperties properties, std::unique_ptr<ClaimStore> births,
@@ -122,6 +129,7 @@ class Daemon final : public Member {
   rpc::Health health_;
   Observers observers_;
   NodeRunner runner_;
+  ProcessMonitor monitor_{runner_, health_, config_.stuck_loop_timeout};
   http::SharedLoop peer_loop_;
   rpc::PeerClient peers_;
   rpc::ClientSockets client_sockets_;

@@ -101,6 +101,37 @@ void AddCopyProgress(const raft::RaftDescription& raft, v1::DescribeQuorumRespon
   }
 }
 
+// Only the leader asks the other voters about their processes.
+void AddProcesses(const raft::RaftDescription& raft, const KnownPeers& peers,
+                  v1::DescribeQuorumResponse& response) {
+  if (const v1::ProcessHealth* own = peers.ProcessOf(peers.self().node_id)) {
+    *response.mutable_process() = *own;
+  }
+  for (v1::ReplicaStatus& voter : *response.mutable_voters()) {
+    const v1::ProcessHealth* process = peers.ProcessOf(NodeId(voter.node_id()));
+    if (process != nullptr && raft.role == raft::Role::kLeader) {
+      *voter.mutable_process() = *process;
+    }
+  }
+}
+
+v1::StandbyStatus DescribeStandby(const raft::RaftDescription& raft, NodeId node, TimePoint now) {
+  v1::StandbyStatus standby;
+  standby.set_node_id(node.value());
+  if (raft.role != raft::Role::kLeader || raft.leader_id == node) {
+    return standby;
+  }
+  std::optional<TimePoint> last_fetch;
+  for (const raft::ReplicaDescription& replica : raft.replicas) {
+    last_fetch =
+        replica.key.node_id == node ? std::max(last_fetch, replica.last_fetch) : last_fetch;
+  }
+  // An observer is unknown if it has not fetched in this epoch, or if the leader has forgotten it.
+  const TimePoint latest = std::max(raft.leading_since, now - raft::kObserverSessionTimeout);
+  standby.set_fetch_age_ms(AgeMs(last_fetch.value_or(latest), now));
+  return standby;
+}
+
 std::map<BrokerId, std::string> RefusedBrokers(const MetadataImage& image,
                                                const BrokerLiveness& liveness) {
   std::map<BrokerId, std::string> reasons = liveness.Refusals();
@@ -279,6 +310,10 @@ v1::DescribeQuorumResponse DescribeQuorum(const raft::RaftDescription& raft,
       voter.set_last_caught_up_age_ms(0);
       voter.set_last_heard_age_ms(0);
     }
+  }
+  AddProcesses(raft, peers, response);
+  if (const std::optional<NodeId> standby = peers.standby()) {
+    *response.mutable_standby() = DescribeStandby(raft, *standby, now);
   }
   return response;
 }

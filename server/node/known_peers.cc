@@ -94,6 +94,19 @@ void KnownPeers::NoteLoading(const ReplicaKey& replica, bool is_loading) {
   loading_.insert(replica);
 }
 
+void KnownPeers::NoteProcess(NodeId node, v1::ProcessHealth process) {
+  if (process.ByteSizeLong() == 0) {
+    processes_.erase(node);
+  } else {
+    processes_[node] = std::move(process);
+  }
+}
+
+const v1::ProcessHealth* KnownPeers::ProcessOf(NodeId node) const {
+  const auto found = processes_.find(node);
+  return found == processes_.end() ? nullptr : &found->second;
+}
+
 void KnownPeers::NoteExposed(const ReplicaKey& replica, bool is_exposed) {
   if (!is_exposed) {
     exposed_.erase(replica);

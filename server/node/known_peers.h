@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "kvorum/v1/quorum.pb.h"
 #include "server/base/ids.h"
 #include "server/base/time.h"
 #include "server/metadata/metadata_level.h"
@@ -71,6 +72,13 @@ class KnownPeers {
   // Records whether untrusted callers can read the data of `replica`.
   void NoteExposed(const ReplicaKey& replica, bool is_exposed);
   const std::set<ReplicaKey>& exposed() const { return exposed_; }
+  // Records the faults that this node or a voter has reported about its own process.
+  void NoteProcess(NodeId node, v1::ProcessHealth process);
+  // Returns null if no fault is known.
+  const v1::ProcessHealth* ProcessOf(NodeId node) const;
+  // The observer that the operator has declared as the standby, if any.
+  void set_standby(std::optional<NodeId> node) { standby_ = node; }
+  std::optional<NodeId> standby() const { return standby_; }
   // Replaces the results of the previous round of address checks.
   void SetAddressFailures(AddressFailures failures) { address_failures_ = std::move(failures); }
   const AddressFailures& address_failures() const { return address_failures_; }
@@ -97,6 +105,8 @@ class KnownPeers {
   std::set<ReplicaKey> loading_;
   std::set<ReplicaKey> exposed_;
   AddressFailures address_failures_;
+  std::map<NodeId, v1::ProcessHealth> processes_;
+  std::optional<NodeId> standby_;
 };
 
 }  // namespace kvorum

@@ -161,6 +161,7 @@ Node::Node(NodeConfig config, Ports ports, const RecoveredState& recovered, Rand
       [this](std::function<void()> work, std::function<void(Now)> then) {
         ports_.host.RunInBackground(std::move(work), std::move(then));
       });
+  peers_.set_standby(config_.standby);
   peers_.NoteProfile(config_.raft.self, promotions_.profile(), core_.voters());
   executor_.SetProfile(promotions_.profile(), promotions_.asks_to_vote());
   SetMemoryCapacity(config_.memory_capacity);

@@ -57,6 +57,7 @@ struct NodeConfig {
   bool is_exposed = false;  // untrusted callers can read this node's data (metadata rule N8)
   std::optional<int32_t> etcd_port_offset = {};  // set if it can open the ports of tenants
   PromotionConfig promotion;
+  std::optional<NodeId> standby = {};  // the observer whose fetches the leader watches
   controller::ControllerConfig controller;
   SnapshotConfig snapshots;
   PinnedPagesLimits pinned_pages;

@@ -72,6 +72,8 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
 
     // --- the disk ---
     {"kvorum_disk_state", kGauge, "state", "1 for the current state of the data directory", ""},
+    {"kvorum_data_directory_deleted", kGauge, "",
+     "1 if the data directory was deleted while this process ran", ""},
     {"kvorum_disk_size_bytes", kGauge, "", "Size of the data directory's file system", ""},
     {"kvorum_disk_free_bytes", kGauge, "", "Free space on the data directory's file system", ""},
     {"kvorum_disk_reserve_bytes", kGauge, "",
@@ -109,6 +111,10 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
      "EventQueueProcessingTimeMs"},
     {"kvorum_loop_long_turns_total", kCounter, "milliseconds",
      "Turns of the node loop that took at least this CPU time", ""},
+    {"kvorum_stuck_threads", kGauge, "kind",
+     "Loops and thread pools that make no progress; see stuck-loop-timeout-ms", ""},
+    {"kvorum_log_dropped_lines_total", kCounter, "kind",
+     "Log lines that were lost, because standard error was not read or could not be written", ""},
     {"kvorum_kafka_connections", kGauge, "", "Open connections to the Kafka listener", ""},
     {"kvorum_kafka_tls_handshake_failures_total", kCounter, "",
      "Connections to the Kafka listener whose TLS handshake or certificate was refused", ""},

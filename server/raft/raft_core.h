@@ -20,6 +20,9 @@ namespace kvorum::raft {
 
 struct RaftState;  // raft_state.h
 
+// The leader forgets an observer that has not fetched for this long.
+inline constexpr Duration kObserverSessionTimeout = std::chrono::seconds(300);
+
 // Settings; relations are checked at construction. Defaults and names: config/server_config.h.
 struct RaftConfig {
   std::string cluster_id;

@@ -34,7 +34,6 @@ inline Epoch ClockEpoch(Now now) {
 }
 // Observers whose progress the leader remembers; those beyond it are served all the same.
 inline constexpr size_t kMaxTrackedObservers = 1024;
-inline constexpr Duration kObserverSessionTimeout = std::chrono::seconds(300);
 // Longest list of successors an EndQuorumEpoch may carry.
 inline constexpr size_t kMaxPreferredCandidates = 64;
 // A peer's back-off doubles from retry_backoff up to 2^4 of it.

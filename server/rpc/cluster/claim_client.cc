@@ -4,12 +4,15 @@
 #include <utility>
 
 #include "server/base/time.h"
+#include "server/rpc/transport/shared_loop_heartbeat.h"
 
 namespace kvorum::rpc {
 
 ClaimClient::ClaimClient(std::shared_ptr<Security> security, OnAnswer on_answer)
     : on_answer_(std::move(on_answer)),
-      calls_(loop_, std::move(security), PeerCalls::Services::kOthers) {}
+      calls_(loop_, std::move(security), PeerCalls::Services::kOthers) {
+  StartHeartbeat("kv-claims", loop_);
+}
 
 ClaimClient::~ClaimClient() { Stop(); }
 

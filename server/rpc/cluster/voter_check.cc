@@ -53,7 +53,7 @@ VoterCheck Identify(const v1::ClusterVoter& voter, const std::shared_ptr<grpc::C
   }
   const v1::ClusterVoter& self = response.self();
   if (self.node_id() == voter.node_id() && self.directory_id() == voter.directory_id()) {
-    return {};
+    return {.cause = "", .process = response.process()};
   }
   return {.cause =
               fmt::format("that is node {} with directory {}", self.node_id(), self.directory_id()),

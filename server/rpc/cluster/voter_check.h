@@ -18,6 +18,7 @@ struct VoterCheck {
   std::string cause;                 // empty if the voter was found
   bool has_empty_directory = false;  // the node answers, but has joined no cluster
   std::string other_directory_id{};  // set if the node answers with this data directory
+  v1::ProcessHealth process{};       // as the voter reports it, if it was found
 };
 
 // Checks that `voter` answers at its controller endpoint, and blocks for at most `limit`. It opens

@@ -24,8 +24,26 @@ bool Health::is_ready() const {
   return serving_.at("readiness");
 }
 
+void Health::OnReadiness(bool is_ready) {
+  const MutexLock lock(mutex_);
+  is_node_ready_ = is_ready;
+  SetLocked("readiness", is_node_ready_ && do_loops_turn_);
+}
+
+void Health::SetProgress(bool do_loops_turn, bool is_live) {
+  const MutexLock lock(mutex_);
+  do_loops_turn_ = do_loops_turn;
+  SetLocked("readiness", is_node_ready_ && do_loops_turn_);
+  SetLocked("liveness", is_live);
+  SetLocked("", is_live);
+}
+
 void Health::Set(const std::string& name, bool serving) {
-  MutexLock lock(mutex_);
+  const MutexLock lock(mutex_);
+  SetLocked(name, serving);
+}
+
+void Health::SetLocked(const std::string& name, bool serving) {
   if (shutting_down_ || serving_[name] == serving) {
     return;
   }

@@ -14,8 +14,8 @@
 namespace kvorum::rpc {
 
 // What grpc.health.v1 answers: "" and "liveness" (the process works), "readiness" (it has
-// caught up, and leads or hears its leader), "leader" (this node is the active controller).
-// Observes the node; any thread. Owned by the composition root, outlives the servers.
+// caught up, leads or follows a leader, and has no stuck loop), "leader" (this node is the active
+// controller). Observes the node; any thread. Owned by the composition root, outlives the servers.
 class Health : public NodeObserver {
  public:
   Health();
@@ -26,7 +26,9 @@ class Health : public NodeObserver {
     is_leader_ = active;
     Set("leader", active);
   }
-  void OnReadiness(bool is_ready) override { Set("readiness", is_ready); }
+  void OnReadiness(bool is_ready) override EXCLUDES_LOCK(mutex_);
+  // Reports whether all loops turn, and whether the process is alive.
+  void SetProgress(bool do_loops_turn, bool is_live) EXCLUDES_LOCK(mutex_);
 
   // Everything but liveness is over: load balancers and probes turn away.
   void BeginShutdown();
@@ -44,12 +46,15 @@ class Health : public NodeObserver {
 
  private:
   void Set(const std::string& name, bool serving) EXCLUDES_LOCK(mutex_);
+  void SetLocked(const std::string& name, bool serving) REQUIRES_LOCK(mutex_);
 
   std::atomic<bool> is_leader_ = false;
   mutable Mutex mutex_;
   std::map<std::string, bool> serving_ GUARDED_BY(mutex_);
   std::vector<grpc::HealthCheckServiceInterface*> services_ GUARDED_BY(mutex_);
   bool shutting_down_ GUARDED_BY(mutex_) = false;
+  bool is_node_ready_ GUARDED_BY(mutex_) = false;
+  bool do_loops_turn_ GUARDED_BY(mutex_) = true;
   Mutex listener_mutex_;
   std::function<void(Epoch)> leader_listener_ GUARDED_BY(listener_mutex_);
 };
