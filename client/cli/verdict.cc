@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -9,6 +10,7 @@
 #include "client/cli/connection.h"
 #include "client/cli/generations.h"
 #include "client/common/health/health.h"
+#include "client/common/health/process_health.h"
 
 namespace kvorum::client::cli {
 namespace {
@@ -19,12 +21,16 @@ health::Contact ContactFrom(const ControllerReply& word, int32_t newest_epoch) {
     return {.result = word.is_empty            ? Contact::kEmpty
                       : word.silence == kHangs ? Contact::kHangs
                                                : Contact::kFails,
-            .cause = word.silence};
+            .cause = word.silence,
+            .process = word.stuck_node.value_or(v1::DescribeNodeResponse()).process()};
   }
   const v1::ResponseHeader& header = word.answer->header();
   return {.result = word.answer->quarantined() ? Contact::kQuarantined : Contact::kAnswers,
           .cause = "",
-          .leader_id = header.leader_epoch() == newest_epoch ? header.leader_id() : -1};
+          .leader_id = header.leader_epoch() == newest_epoch ? header.leader_id() : -1,
+          .process = word.answer->process(),
+          .standby_id = word.answer->has_standby() ? std::optional(word.answer->standby().node_id())
+                                                   : std::nullopt};
 }
 
 v1::HealthReport AssessSilence(const QuorumReport& report) {
@@ -74,8 +80,16 @@ std::string Headline(const QuorumReport& report, const v1::HealthReport& result)
 }  // namespace
 
 v1::HealthReport QuorumReport::Assess() const {
+  health::Contacts contacts;
+  for (const ControllerReply& word : controllers_) {
+    if (word.stuck_node.has_value()) {
+      contacts[word.stuck_node->self().node_id()] = ContactFrom(word, /*newest_epoch=*/-1);
+    }
+  }
   if (newest_ == nullptr) {
-    return AssessSilence(*this);
+    v1::HealthReport result = AssessSilence(*this);
+    health::AssessProcesses({}, contacts, result);
+    return result;
   }
   const Generations generations = CompareGenerations(controllers_);
   if (generations.kind == Generations::kRivals) {
@@ -84,7 +98,6 @@ v1::HealthReport QuorumReport::Assess() const {
                                      generations.problem, generations.fix,
                                      health::Kind::kOtherGeneration);
   }
-  health::Contacts contacts;
   const int32_t epoch = newest_->header().leader_epoch();
   for (const v1::ReplicaStatus& voter : newest_->voters()) {
     if (const ControllerReply* word = Find(voter)) {

@@ -1,5 +1,8 @@
 #include "client/cli/commands/quorum_report.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <future>
 #include <iterator>
@@ -42,6 +45,20 @@ void DescribeWaiting(const CommandContext& context, ControllerReply& reply) {
   }
 }
 
+// Returns true if the controller names stuck loops, which explain why it has not answered.
+bool DescribeStuck(const CommandContext& context, ControllerReply& reply) {
+  constexpr std::chrono::milliseconds kDescribeTimeout{500};
+  const Result<v1::DescribeNodeResponse> node =
+      AskNode(context, reply.endpoint, &v1::ClusterService::Stub::DescribeNode,
+              v1::DescribeNodeRequest(), std::min(context.timeout, kDescribeTimeout));
+  if (!node.ok() || node->process().stuck_loops().empty()) {
+    return false;
+  }
+  reply.stuck_node = *node;
+  reply.problem = fmt::format("stuck: {}", fmt::join(node->process().stuck_loops(), ", "));
+  return true;
+}
+
 ControllerReply AskController(const CommandContext& context, const std::string& endpoint,
                               bool prefers_leader = false) {
   ControllerReply word;
@@ -65,7 +82,7 @@ ControllerReply AskController(const CommandContext& context, const std::string& 
     word.problem = "this is not a client listener; check the port in --endpoints";
   } else {
     word.silence = error.from_server() ? error.reason_name : ConnectReason(endpoint);
-    if (word.silence == kHangs) {
+    if (word.silence == kHangs && !DescribeStuck(context, word)) {
       if (std::string trouble = FindTlsTrouble(endpoint, context.tls); !trouble.empty()) {
         word.problem = std::move(trouble);
         word.silence = kTlsFails;

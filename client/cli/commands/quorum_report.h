@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/cli/cli.h"
+#include "kvorum/v1/cluster.pb.h"
 #include "kvorum/v1/overview.pb.h"
 
 namespace kvorum::client::cli {
@@ -27,6 +28,9 @@ struct ControllerReply {
   bool has_brokers = false;  // Kafka brokers that have metadata fetch from it
 
   bool is_forwarded = false;  // a follower at `endpoint` has relayed the leader's answer
+
+  // Set if there is no answer, but the controller has described itself without its node loop.
+  std::optional<v1::DescribeNodeResponse> stuck_node{};
 };
 
 // The answers of all reachable controllers. Only the active controller with the highest epoch is

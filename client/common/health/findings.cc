@@ -35,6 +35,13 @@ std::string ListText(const std::vector<int32_t>& ids) {
                                  : text;
 }
 
+std::string DurationText(int64_t ms) {
+  constexpr int64_t kSecondMs = 1'000;
+  constexpr int64_t kMinuteMs = 60 * kSecondMs;
+  return ms < 2 * kMinuteMs ? fmt::format("{:.1f} s", static_cast<double>(ms) / kSecondMs)
+                            : fmt::format("{} min", ms / kMinuteMs);
+}
+
 std::string ShareText(int64_t part, int64_t total, std::string_view noun) {
   return fmt::format("{} of {} {}{} {}", part, total, noun, total == 1 ? "" : "s",
                      part == 1 || total == 1 ? "is" : "are");

@@ -33,6 +33,11 @@ enum class Kind {
   kVoterDiskFull,
   kVoterUnlisted,
   kVoterListDiffers,
+  kThreadStuck,
+  kDirectoryDeleted,
+  kAuditLinesDropped,
+  kStandbyBehind,
+  kStandbyUnwatched,
   kOtherGeneration,
   kAwaitsResume,
   kUnfencingDisabled,
@@ -80,6 +85,11 @@ inline constexpr auto kKindNames = std::to_array<std::string_view>({"no_leader",
                                                                     "voter_disk_full",
                                                                     "voter_unlisted",
                                                                     "voter_list_differs",
+                                                                    "thread_stuck",
+                                                                    "directory_deleted",
+                                                                    "audit_lines_dropped",
+                                                                    "standby_behind",
+                                                                    "standby_unwatched",
                                                                     "other_generation",
                                                                     "awaits_resume",
                                                                     "unfencing_disabled",
@@ -122,6 +132,9 @@ void SetState(std::string state, std::string summary, v1::HealthReport::Area& ar
 
 // Returns "2", "2 and 3" or "2, 3 and 4". A long list ends with "and 40 more".
 std::string ListText(const std::vector<int32_t>& ids);
+
+// Returns "4.5 s" or "12 min".
+std::string DurationText(int64_t ms);
 
 // Returns "1 of 3 brokers is" or "2 of 3 brokers are".
 std::string ShareText(int64_t part, int64_t total, std::string_view noun);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/common/health/data_plane_health.h"
+#include "client/common/health/process_health.h"
 
 namespace kvorum::health {
 namespace {
@@ -45,6 +46,11 @@ void AssessWithoutLeader(const v1::DescribeQuorumResponse& view, const Contacts&
   for (const v1::ReplicaStatus& voter : view.voters()) {
     const int32_t id = voter.node_id();
     const Contact contact = ContactOf(contacts, id);
+    const bool is_deleted = contact.process.directory_deleted() ||
+                            (id == view.header().node_id() && view.process().directory_deleted());
+    if (is_deleted) {
+      continue;  // AssessProcesses reports it
+    }
     if (contact.result == Contact::kAnswers) {
       ++able;
     } else if (contact.result == Contact::kQuarantined) {
@@ -78,9 +84,11 @@ v1::HealthReport Assess(const v1::DescribeQuorumResponse& view, const Contacts& 
   report.mutable_quorum()->set_fault_tolerance(0);
   if (view.active_controller()) {
     AssessVoters(view, contacts, report);
+    AssessStandby(view, contacts, report);
   } else {
     AssessWithoutLeader(view, contacts, report);
   }
+  AssessProcesses(view, contacts, report);
   if (!view.active_controller() || report.quorum().state() == kUnavailable) {
     // Without commits, no broker is fenced and no leader moves, so the metadata is out of date.
     SetState(kUnknown, kNoDataPlaneView, *report.mutable_data_plane());

@@ -10,8 +10,8 @@
 namespace kvorum::health {
 
 // Returns the health of the cluster. `view` is the active controller's answer, or else the newest
-// answer of another controller. With an active controller, the states and the fault tolerance
-// depend on `view` alone, and `contacts` only makes the advice more specific.
+// answer of another controller. With an active controller, the fault tolerance depends on `view`
+// alone. `contacts` makes the advice more specific, and adds faults that the leader does not know.
 v1::HealthReport Assess(const v1::DescribeQuorumResponse& view, const Contacts& contacts = {});
 
 // Returns the report of an observer that has no view of the cluster at all.

@@ -6,6 +6,8 @@
 #include <initializer_list>
 #include <vector>
 
+#include "client/common/health/process_health.h"
+
 namespace kvorum::health {
 namespace {
 
@@ -42,6 +44,9 @@ VoterCondition ConditionOf(const v1::DescribeQuorumResponse& leader,
   if (HasBadDirectory(voter)) {
     return VoterCondition::kBadDirectory;
   }
+  if (voter.process().directory_deleted()) {
+    return VoterCondition::kDown;
+  }
   // A failed address check with no contact since reveals a crash before the fetch timeout does.
   if (voter.has_address_problem() &&
       SilenceOf(voter) >= static_cast<uint64_t>(voter.address_problem().age_ms())) {
@@ -53,6 +58,9 @@ VoterCondition ConditionOf(const v1::DescribeQuorumResponse& leader,
   if (voter.node_id() != leader.header().node_id() && voter.loading()) {
     return VoterCondition::kLoading;
   }
+  if (!voter.process().stuck_loops().empty()) {
+    return VoterCondition::kStuck;
+  }
   if (voter.disk() == v1::DISK_STATE_NO_ROOM) {
     return VoterCondition::kDiskFull;
   }
@@ -63,13 +71,6 @@ int CountVoters(const Conditions& conditions, std::initializer_list<VoterConditi
   return static_cast<int>(std::count_if(conditions.begin(), conditions.end(), [&](const auto& of) {
     return std::find(wanted.begin(), wanted.end(), of.second) != wanted.end();
   }));
-}
-
-std::string DurationText(int64_t ms) {
-  constexpr int64_t kSecondMs = 1'000;
-  constexpr int64_t kMinuteMs = 60 * kSecondMs;
-  return ms < 2 * kMinuteMs ? fmt::format("{:.1f} s", static_cast<double>(ms) / kSecondMs)
-                            : fmt::format("{} min", ms / kMinuteMs);
 }
 
 // Returns `own_setting`, or its equivalent if the voter runs with Kafka's properties.
@@ -105,6 +106,9 @@ void AddBadDirectory(const v1::ReplicaStatus& voter, Severity severity, v1::Heal
 void AddDownVoter(const v1::DescribeQuorumResponse& leader, const v1::ReplicaStatus& voter,
                   const Contact& contact, Severity severity, v1::HealthReport& report) {
   const int32_t id = voter.node_id();
+  if (IsDisabled(voter.process()) || IsDisabled(contact.process)) {
+    return;  // AssessProcesses names the cause
+  }
   if (contact.result == Contact::kEmpty || voter.address_problem().empty_data_directory()) {
     AddProblem(Kind::kVoterEmpty, severity, EmptyVoterText(id), ReplaceDiskFix(id), report);
     return;
@@ -219,7 +223,7 @@ void SetQuorumState(const v1::DescribeQuorumResponse& leader, const Conditions& 
   const int total = leader.voters_size();
   const int majority = MajorityOf(leader);
   const int healthy = CountVoters(conditions, {kOk});
-  const int in_sync = CountVoters(conditions, {kOk, kLoading, kDiskFull, kBadAddress});
+  const int in_sync = CountVoters(conditions, {kOk, kLoading, kStuck, kDiskFull, kBadAddress});
   const int with_space = static_cast<int>(
       std::count_if(leader.voters().begin(), leader.voters().end(),
                     [](const auto& voter) { return voter.disk() != v1::DISK_STATE_NO_ROOM; }));

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "client/common/health/findings.h"
@@ -18,6 +19,8 @@ struct Contact {
   Result result = kNotAsked;
   std::string cause = "address unknown";  // why there is no answer
   int32_t leader_id = -1;                 // the leader that it follows in the newest epoch
+  v1::ProcessHealth process{};            // as it describes itself
+  std::optional<int32_t> standby_id{};    // that its settings declare
 };
 using Contacts = std::map<int32_t, Contact>;  // by node id
 
@@ -31,6 +34,7 @@ enum class VoterCondition {
   kDown,          // has no contact with the leader
   kBehind,        // fetches, but does not keep up
   kLoading,       // keeps up, but could not lead before it has loaded the metadata
+  kStuck,         // keeps up, but one of its loops does not turn
   kDiskFull,      // keeps up, but is too low on space for the metadata to grow
   kBadAddress,    // keeps up, but the other voters could not reach it in an election
 };
