@@ -247,6 +247,7 @@ type DescribeNodeResponse struct {
 	// Set if the controller was started by `kvorumd kafka start`.
 	KraftDirectory *KraftDirectoryState `protobuf:"bytes,10,opt,name=kraft_directory,json=kraftDirectory,proto3" json:"kraft_directory,omitempty"`
 	IsReady        bool                 `protobuf:"varint,11,opt,name=is_ready,json=isReady,proto3" json:"is_ready,omitempty"` // it has caught up with a leader that has its majority
+	Process        *ProcessHealth       `protobuf:"bytes,12,opt,name=process,proto3" json:"process,omitempty"`                 // absent if it has no fault, or does not serve a cluster
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -356,6 +357,13 @@ func (x *DescribeNodeResponse) GetIsReady() bool {
 		return x.IsReady
 	}
 	return false
+}
+
+func (x *DescribeNodeResponse) GetProcess() *ProcessHealth {
+	if x != nil {
+		return x.Process
+	}
+	return nil
 }
 
 type KraftDirectoryState struct {
@@ -975,13 +983,13 @@ var File_kvorum_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_cluster_proto_rawDesc = "" +
 	"\n" +
-	"\x17kvorum/v1/cluster.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/backup.proto\x1a\x16kvorum/v1/common.proto\x1a\x14kvorum/v1/move.proto\x1a\x15kvorum/v1/retry.proto\"\xbe\x01\n" +
+	"\x17kvorum/v1/cluster.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/access.proto\x1a\x16kvorum/v1/backup.proto\x1a\x16kvorum/v1/common.proto\x1a\x14kvorum/v1/move.proto\x1a\x16kvorum/v1/quorum.proto\x1a\x15kvorum/v1/retry.proto\"\xbe\x01\n" +
 	"\fClusterVoter\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x05R\x06nodeId\x12!\n" +
 	"\fdirectory_id\x18\x02 \x01(\tR\vdirectoryId\x12D\n" +
 	"\x13controller_endpoint\x18\x03 \x01(\v2\x13.kvorum.v1.EndpointR\x12controllerEndpoint\x12,\n" +
 	"\x12kafka_directory_id\x18\x04 \x01(\fR\x10kafkaDirectoryId\"\x15\n" +
-	"\x13DescribeNodeRequest\"\xf6\x03\n" +
+	"\x13DescribeNodeRequest\"\xaa\x04\n" +
 	"\x14DescribeNodeResponse\x12 \n" +
 	"\vinitialized\x18\x01 \x01(\bR\vinitialized\x12+\n" +
 	"\x04self\x18\x02 \x01(\v2\x17.kvorum.v1.ClusterVoterR\x04self\x12'\n" +
@@ -997,7 +1005,8 @@ const file_kvorum_v1_cluster_proto_rawDesc = "" +
 	"\rkafka_brokers\x18\t \x03(\v2\x19.kvorum.v1.BrokerPositionR\fkafkaBrokers\x12G\n" +
 	"\x0fkraft_directory\x18\n" +
 	" \x01(\v2\x1e.kvorum.v1.KraftDirectoryStateR\x0ekraftDirectory\x12\x19\n" +
-	"\bis_ready\x18\v \x01(\bR\aisReady\"\x9d\x01\n" +
+	"\bis_ready\x18\v \x01(\bR\aisReady\x122\n" +
+	"\aprocess\x18\f \x01(\v2\x18.kvorum.v1.ProcessHealthR\aprocess\"\x9d\x01\n" +
 	"\x13KraftDirectoryState\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12!\n" +
 	"\fdirectory_id\x18\x02 \x01(\fR\vdirectoryId\x12$\n" +
@@ -1109,9 +1118,10 @@ var file_kvorum_v1_cluster_proto_goTypes = []any{
 	(*BirthResponse)(nil),           // 14: kvorum.v1.BirthResponse
 	(*Endpoint)(nil),                // 15: kvorum.v1.Endpoint
 	(*BrokerPosition)(nil),          // 16: kvorum.v1.BrokerPosition
-	(*KraftSource)(nil),             // 17: kvorum.v1.KraftSource
-	(*DescribeMoveRequest)(nil),     // 18: kvorum.v1.DescribeMoveRequest
-	(*DescribeMoveResponse)(nil),    // 19: kvorum.v1.DescribeMoveResponse
+	(*ProcessHealth)(nil),           // 17: kvorum.v1.ProcessHealth
+	(*KraftSource)(nil),             // 18: kvorum.v1.KraftSource
+	(*DescribeMoveRequest)(nil),     // 19: kvorum.v1.DescribeMoveRequest
+	(*DescribeMoveResponse)(nil),    // 20: kvorum.v1.DescribeMoveResponse
 }
 var file_kvorum_v1_cluster_proto_depIdxs = []int32{
 	15, // 0: kvorum.v1.ClusterVoter.controller_endpoint:type_name -> kvorum.v1.Endpoint
@@ -1120,34 +1130,35 @@ var file_kvorum_v1_cluster_proto_depIdxs = []int32{
 	0,  // 3: kvorum.v1.DescribeNodeResponse.birth:type_name -> kvorum.v1.BirthState
 	16, // 4: kvorum.v1.DescribeNodeResponse.kafka_brokers:type_name -> kvorum.v1.BrokerPosition
 	5,  // 5: kvorum.v1.DescribeNodeResponse.kraft_directory:type_name -> kvorum.v1.KraftDirectoryState
-	2,  // 6: kvorum.v1.InitializeRequest.voters:type_name -> kvorum.v1.ClusterVoter
-	7,  // 7: kvorum.v1.InitializeRequest.origin:type_name -> kvorum.v1.Origin
-	17, // 8: kvorum.v1.Origin.take_over:type_name -> kvorum.v1.KraftSource
-	6,  // 9: kvorum.v1.RestoreRequest.cluster:type_name -> kvorum.v1.InitializeRequest
-	15, // 10: kvorum.v1.JoinRequest.controllers:type_name -> kvorum.v1.Endpoint
-	2,  // 11: kvorum.v1.JoinResponse.self:type_name -> kvorum.v1.ClusterVoter
-	0,  // 12: kvorum.v1.BirthRequest.state:type_name -> kvorum.v1.BirthState
-	0,  // 13: kvorum.v1.BirthResponse.state:type_name -> kvorum.v1.BirthState
-	1,  // 14: kvorum.v1.BirthResponse.place:type_name -> kvorum.v1.BirthResponse.Place
-	3,  // 15: kvorum.v1.ClusterService.DescribeNode:input_type -> kvorum.v1.DescribeNodeRequest
-	6,  // 16: kvorum.v1.ClusterService.CheckInitialize:input_type -> kvorum.v1.InitializeRequest
-	6,  // 17: kvorum.v1.ClusterService.Initialize:input_type -> kvorum.v1.InitializeRequest
-	8,  // 18: kvorum.v1.ClusterService.Restore:input_type -> kvorum.v1.RestoreRequest
-	11, // 19: kvorum.v1.ClusterService.Join:input_type -> kvorum.v1.JoinRequest
-	13, // 20: kvorum.v1.ClusterService.Birth:input_type -> kvorum.v1.BirthRequest
-	18, // 21: kvorum.v1.ClusterService.DescribeMove:input_type -> kvorum.v1.DescribeMoveRequest
-	4,  // 22: kvorum.v1.ClusterService.DescribeNode:output_type -> kvorum.v1.DescribeNodeResponse
-	9,  // 23: kvorum.v1.ClusterService.CheckInitialize:output_type -> kvorum.v1.CheckInitializeResponse
-	10, // 24: kvorum.v1.ClusterService.Initialize:output_type -> kvorum.v1.InitializeResponse
-	10, // 25: kvorum.v1.ClusterService.Restore:output_type -> kvorum.v1.InitializeResponse
-	12, // 26: kvorum.v1.ClusterService.Join:output_type -> kvorum.v1.JoinResponse
-	14, // 27: kvorum.v1.ClusterService.Birth:output_type -> kvorum.v1.BirthResponse
-	19, // 28: kvorum.v1.ClusterService.DescribeMove:output_type -> kvorum.v1.DescribeMoveResponse
-	22, // [22:29] is the sub-list for method output_type
-	15, // [15:22] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	17, // 6: kvorum.v1.DescribeNodeResponse.process:type_name -> kvorum.v1.ProcessHealth
+	2,  // 7: kvorum.v1.InitializeRequest.voters:type_name -> kvorum.v1.ClusterVoter
+	7,  // 8: kvorum.v1.InitializeRequest.origin:type_name -> kvorum.v1.Origin
+	18, // 9: kvorum.v1.Origin.take_over:type_name -> kvorum.v1.KraftSource
+	6,  // 10: kvorum.v1.RestoreRequest.cluster:type_name -> kvorum.v1.InitializeRequest
+	15, // 11: kvorum.v1.JoinRequest.controllers:type_name -> kvorum.v1.Endpoint
+	2,  // 12: kvorum.v1.JoinResponse.self:type_name -> kvorum.v1.ClusterVoter
+	0,  // 13: kvorum.v1.BirthRequest.state:type_name -> kvorum.v1.BirthState
+	0,  // 14: kvorum.v1.BirthResponse.state:type_name -> kvorum.v1.BirthState
+	1,  // 15: kvorum.v1.BirthResponse.place:type_name -> kvorum.v1.BirthResponse.Place
+	3,  // 16: kvorum.v1.ClusterService.DescribeNode:input_type -> kvorum.v1.DescribeNodeRequest
+	6,  // 17: kvorum.v1.ClusterService.CheckInitialize:input_type -> kvorum.v1.InitializeRequest
+	6,  // 18: kvorum.v1.ClusterService.Initialize:input_type -> kvorum.v1.InitializeRequest
+	8,  // 19: kvorum.v1.ClusterService.Restore:input_type -> kvorum.v1.RestoreRequest
+	11, // 20: kvorum.v1.ClusterService.Join:input_type -> kvorum.v1.JoinRequest
+	13, // 21: kvorum.v1.ClusterService.Birth:input_type -> kvorum.v1.BirthRequest
+	19, // 22: kvorum.v1.ClusterService.DescribeMove:input_type -> kvorum.v1.DescribeMoveRequest
+	4,  // 23: kvorum.v1.ClusterService.DescribeNode:output_type -> kvorum.v1.DescribeNodeResponse
+	9,  // 24: kvorum.v1.ClusterService.CheckInitialize:output_type -> kvorum.v1.CheckInitializeResponse
+	10, // 25: kvorum.v1.ClusterService.Initialize:output_type -> kvorum.v1.InitializeResponse
+	10, // 26: kvorum.v1.ClusterService.Restore:output_type -> kvorum.v1.InitializeResponse
+	12, // 27: kvorum.v1.ClusterService.Join:output_type -> kvorum.v1.JoinResponse
+	14, // 28: kvorum.v1.ClusterService.Birth:output_type -> kvorum.v1.BirthResponse
+	20, // 29: kvorum.v1.ClusterService.DescribeMove:output_type -> kvorum.v1.DescribeMoveResponse
+	23, // [23:30] is the sub-list for method output_type
+	16, // [16:23] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_cluster_proto_init() }
@@ -1159,6 +1170,7 @@ func file_kvorum_v1_cluster_proto_init() {
 	file_kvorum_v1_backup_proto_init()
 	file_kvorum_v1_common_proto_init()
 	file_kvorum_v1_move_proto_init()
+	file_kvorum_v1_quorum_proto_init()
 	file_kvorum_v1_retry_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -389,7 +389,8 @@ func (x *FindPositionResponse) GetPosition() *Position {
 type DownloadBackupRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"` // empty: not checked
-	// With CONSISTENCY_LOCAL no leader is needed, but the backup can lack the latest writes.
+	// With CONSISTENCY_LOCAL no leader is needed, but the backup can lack the latest writes. Unless
+	// the controller is the leader, it then saves its whole log, whose last records may be uncommitted.
 	Options       *ReadOptions `protobuf:"bytes,2,opt,name=options,proto3" json:"options,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -147,7 +147,7 @@ func (x DataPlaneStatus_TenantProblem_Cause) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use DataPlaneStatus_TenantProblem_Cause.Descriptor instead.
 func (DataPlaneStatus_TenantProblem_Cause) EnumDescriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 4, 0}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{18, 4, 0}
 }
 
 // A voter's replica key and its controller address.
@@ -985,7 +985,9 @@ type ReplicaStatus struct {
 	ListsOtherVoters bool `protobuf:"varint,13,opt,name=lists_other_voters,json=listsOtherVoters,proto3" json:"lists_other_voters,omitempty"`
 	// The replica is still loading its snapshot or replaying its log, so it could not serve as the leader yet.
 	// The leader reports it for every replica, and another node only for itself.
-	Loading       bool `protobuf:"varint,14,opt,name=loading,proto3" json:"loading,omitempty"`
+	Loading bool `protobuf:"varint,14,opt,name=loading,proto3" json:"loading,omitempty"`
+	// Set by the leader for a voter that has reported a fault in the leader's last check of its address.
+	Process       *ProcessHealth `protobuf:"bytes,15,opt,name=process,proto3" json:"process,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1118,6 +1120,141 @@ func (x *ReplicaStatus) GetLoading() bool {
 	return false
 }
 
+func (x *ReplicaStatus) GetProcess() *ProcessHealth {
+	if x != nil {
+		return x.Process
+	}
+	return nil
+}
+
+// The faults of a controller's process. It is empty if there are none.
+type ProcessHealth struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The names of the loops that have not turned for stuck-loop-timeout-ms.
+	StuckLoops []string `protobuf:"bytes,1,rep,name=stuck_loops,json=stuckLoops,proto3" json:"stuck_loops,omitempty"`
+	// The names of the thread pools in which a thread has made no progress for six times as long.
+	StuckWorkers []string `protobuf:"bytes,2,rep,name=stuck_workers,json=stuckWorkers,proto3" json:"stuck_workers,omitempty"`
+	// The controller has left the quorum, and has its data only in memory.
+	DirectoryDeleted bool `protobuf:"varint,3,opt,name=directory_deleted,json=directoryDeleted,proto3" json:"directory_deleted,omitempty"`
+	// The audit lines that could not be logged since the start. 0 if the last one was over an hour ago.
+	DroppedAuditLines int64 `protobuf:"varint,4,opt,name=dropped_audit_lines,json=droppedAuditLines,proto3" json:"dropped_audit_lines,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *ProcessHealth) Reset() {
+	*x = ProcessHealth{}
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProcessHealth) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProcessHealth) ProtoMessage() {}
+
+func (x *ProcessHealth) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProcessHealth.ProtoReflect.Descriptor instead.
+func (*ProcessHealth) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *ProcessHealth) GetStuckLoops() []string {
+	if x != nil {
+		return x.StuckLoops
+	}
+	return nil
+}
+
+func (x *ProcessHealth) GetStuckWorkers() []string {
+	if x != nil {
+		return x.StuckWorkers
+	}
+	return nil
+}
+
+func (x *ProcessHealth) GetDirectoryDeleted() bool {
+	if x != nil {
+		return x.DirectoryDeleted
+	}
+	return false
+}
+
+func (x *ProcessHealth) GetDroppedAuditLines() int64 {
+	if x != nil {
+		return x.DroppedAuditLines
+	}
+	return 0
+}
+
+// The observer that the answering node's setting standby-node-id names.
+type StandbyStatus struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	NodeId int32                  `protobuf:"varint,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	// Set by the leader. The time since the standby's last fetch, or a lower bound if it is not among
+	// the observers.
+	FetchAgeMs    int64 `protobuf:"varint,2,opt,name=fetch_age_ms,json=fetchAgeMs,proto3" json:"fetch_age_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StandbyStatus) Reset() {
+	*x = StandbyStatus{}
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StandbyStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StandbyStatus) ProtoMessage() {}
+
+func (x *StandbyStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StandbyStatus.ProtoReflect.Descriptor instead.
+func (*StandbyStatus) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *StandbyStatus) GetNodeId() int32 {
+	if x != nil {
+		return x.NodeId
+	}
+	return 0
+}
+
+func (x *StandbyStatus) GetFetchAgeMs() int64 {
+	if x != nil {
+		return x.FetchAgeMs
+	}
+	return 0
+}
+
 // Why the leader cannot reach a voter at the address in the voter set.
 type AddressProblem struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
@@ -1131,7 +1268,7 @@ type AddressProblem struct {
 
 func (x *AddressProblem) Reset() {
 	*x = AddressProblem{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[15]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1143,7 +1280,7 @@ func (x *AddressProblem) String() string {
 func (*AddressProblem) ProtoMessage() {}
 
 func (x *AddressProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[15]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1156,7 +1293,7 @@ func (x *AddressProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddressProblem.ProtoReflect.Descriptor instead.
 func (*AddressProblem) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{15}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *AddressProblem) GetCause() string {
@@ -1232,7 +1369,7 @@ type DataPlaneStatus struct {
 
 func (x *DataPlaneStatus) Reset() {
 	*x = DataPlaneStatus{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[16]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1244,7 +1381,7 @@ func (x *DataPlaneStatus) String() string {
 func (*DataPlaneStatus) ProtoMessage() {}
 
 func (x *DataPlaneStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[16]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1257,7 +1394,7 @@ func (x *DataPlaneStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataPlaneStatus.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DataPlaneStatus) GetBrokerCount() int32 {
@@ -1510,7 +1647,7 @@ type NodeSecurity struct {
 
 func (x *NodeSecurity) Reset() {
 	*x = NodeSecurity{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[17]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1522,7 +1659,7 @@ func (x *NodeSecurity) String() string {
 func (*NodeSecurity) ProtoMessage() {}
 
 func (x *NodeSecurity) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[17]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1535,7 +1672,7 @@ func (x *NodeSecurity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeSecurity.ProtoReflect.Descriptor instead.
 func (*NodeSecurity) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{17}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *NodeSecurity) GetTlsMode() string {
@@ -1622,7 +1759,7 @@ type GenerationSummary struct {
 
 func (x *GenerationSummary) Reset() {
 	*x = GenerationSummary{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[18]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1634,7 +1771,7 @@ func (x *GenerationSummary) String() string {
 func (*GenerationSummary) ProtoMessage() {}
 
 func (x *GenerationSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[18]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1647,7 +1784,7 @@ func (x *GenerationSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GenerationSummary.ProtoReflect.Descriptor instead.
 func (*GenerationSummary) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{18}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *GenerationSummary) GetIsRestored() bool {
@@ -1713,13 +1850,15 @@ type DescribeQuorumResponse struct {
 	// history or generation and has called it.
 	YieldedTo     *int32                `protobuf:"varint,33,opt,name=yielded_to,json=yieldedTo,proto3,oneof" json:"yielded_to,omitempty"`
 	SnapshotCopy  *SnapshotCopyProgress `protobuf:"bytes,34,opt,name=snapshot_copy,json=snapshotCopy,proto3" json:"snapshot_copy,omitempty"` // set while the answering node copies the leader's snapshot
+	Process       *ProcessHealth        `protobuf:"bytes,35,opt,name=process,proto3" json:"process,omitempty"`                               // of the answering node; absent if it has no fault
+	Standby       *StandbyStatus        `protobuf:"bytes,36,opt,name=standby,proto3" json:"standby,omitempty"`                               // absent if none is declared
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DescribeQuorumResponse) Reset() {
 	*x = DescribeQuorumResponse{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[19]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1731,7 +1870,7 @@ func (x *DescribeQuorumResponse) String() string {
 func (*DescribeQuorumResponse) ProtoMessage() {}
 
 func (x *DescribeQuorumResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[19]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1744,7 +1883,7 @@ func (x *DescribeQuorumResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeQuorumResponse.ProtoReflect.Descriptor instead.
 func (*DescribeQuorumResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{19}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DescribeQuorumResponse) GetHeader() *ResponseHeader {
@@ -1908,6 +2047,20 @@ func (x *DescribeQuorumResponse) GetSnapshotCopy() *SnapshotCopyProgress {
 	return nil
 }
 
+func (x *DescribeQuorumResponse) GetProcess() *ProcessHealth {
+	if x != nil {
+		return x.Process
+	}
+	return nil
+}
+
+func (x *DescribeQuorumResponse) GetStandby() *StandbyStatus {
+	if x != nil {
+		return x.Standby
+	}
+	return nil
+}
+
 type SnapshotCopyProgress struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	CopiedBytes   int64                  `protobuf:"varint,1,opt,name=copied_bytes,json=copiedBytes,proto3" json:"copied_bytes,omitempty"` // estimated from the number of chunks
@@ -1918,7 +2071,7 @@ type SnapshotCopyProgress struct {
 
 func (x *SnapshotCopyProgress) Reset() {
 	*x = SnapshotCopyProgress{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[20]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1930,7 +2083,7 @@ func (x *SnapshotCopyProgress) String() string {
 func (*SnapshotCopyProgress) ProtoMessage() {}
 
 func (x *SnapshotCopyProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[20]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1943,7 +2096,7 @@ func (x *SnapshotCopyProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotCopyProgress.ProtoReflect.Descriptor instead.
 func (*SnapshotCopyProgress) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{20}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SnapshotCopyProgress) GetCopiedBytes() int64 {
@@ -1972,7 +2125,7 @@ type Rival struct {
 
 func (x *Rival) Reset() {
 	*x = Rival{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[21]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1984,7 +2137,7 @@ func (x *Rival) String() string {
 func (*Rival) ProtoMessage() {}
 
 func (x *Rival) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[21]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1997,7 +2150,7 @@ func (x *Rival) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rival.ProtoReflect.Descriptor instead.
 func (*Rival) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{21}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Rival) GetNodeId() int32 {
@@ -2032,7 +2185,7 @@ type DataPlaneStatus_RefusedBroker struct {
 
 func (x *DataPlaneStatus_RefusedBroker) Reset() {
 	*x = DataPlaneStatus_RefusedBroker{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[22]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2044,7 +2197,7 @@ func (x *DataPlaneStatus_RefusedBroker) String() string {
 func (*DataPlaneStatus_RefusedBroker) ProtoMessage() {}
 
 func (x *DataPlaneStatus_RefusedBroker) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[22]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2057,7 +2210,7 @@ func (x *DataPlaneStatus_RefusedBroker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataPlaneStatus_RefusedBroker.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_RefusedBroker) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 0}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{18, 0}
 }
 
 func (x *DataPlaneStatus_RefusedBroker) GetBrokerId() int32 {
@@ -2085,7 +2238,7 @@ type DataPlaneStatus_FillingNamespace struct {
 
 func (x *DataPlaneStatus_FillingNamespace) Reset() {
 	*x = DataPlaneStatus_FillingNamespace{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[23]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2097,7 +2250,7 @@ func (x *DataPlaneStatus_FillingNamespace) String() string {
 func (*DataPlaneStatus_FillingNamespace) ProtoMessage() {}
 
 func (x *DataPlaneStatus_FillingNamespace) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[23]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2110,7 +2263,7 @@ func (x *DataPlaneStatus_FillingNamespace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataPlaneStatus_FillingNamespace.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_FillingNamespace) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 1}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{18, 1}
 }
 
 func (x *DataPlaneStatus_FillingNamespace) GetName() string {
@@ -2138,7 +2291,7 @@ type DataPlaneStatus_FillingSession struct {
 
 func (x *DataPlaneStatus_FillingSession) Reset() {
 	*x = DataPlaneStatus_FillingSession{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[24]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2150,7 +2303,7 @@ func (x *DataPlaneStatus_FillingSession) String() string {
 func (*DataPlaneStatus_FillingSession) ProtoMessage() {}
 
 func (x *DataPlaneStatus_FillingSession) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[24]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2163,7 +2316,7 @@ func (x *DataPlaneStatus_FillingSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataPlaneStatus_FillingSession.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_FillingSession) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 2}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{18, 2}
 }
 
 func (x *DataPlaneStatus_FillingSession) GetSessionId() string {
@@ -2195,7 +2348,7 @@ type DataPlaneStatus_Room struct {
 
 func (x *DataPlaneStatus_Room) Reset() {
 	*x = DataPlaneStatus_Room{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[25]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2207,7 +2360,7 @@ func (x *DataPlaneStatus_Room) String() string {
 func (*DataPlaneStatus_Room) ProtoMessage() {}
 
 func (x *DataPlaneStatus_Room) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[25]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2220,7 +2373,7 @@ func (x *DataPlaneStatus_Room) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataPlaneStatus_Room.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_Room) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 3}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{18, 3}
 }
 
 func (x *DataPlaneStatus_Room) GetMemoryCapacity() int64 {
@@ -2277,7 +2430,7 @@ type DataPlaneStatus_TenantProblem struct {
 
 func (x *DataPlaneStatus_TenantProblem) Reset() {
 	*x = DataPlaneStatus_TenantProblem{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[26]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2289,7 +2442,7 @@ func (x *DataPlaneStatus_TenantProblem) String() string {
 func (*DataPlaneStatus_TenantProblem) ProtoMessage() {}
 
 func (x *DataPlaneStatus_TenantProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[26]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2302,7 +2455,7 @@ func (x *DataPlaneStatus_TenantProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataPlaneStatus_TenantProblem.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_TenantProblem) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 4}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{18, 4}
 }
 
 func (x *DataPlaneStatus_TenantProblem) GetName() string {
@@ -2339,7 +2492,7 @@ type DataPlaneStatus_DeclinedPartitions struct {
 
 func (x *DataPlaneStatus_DeclinedPartitions) Reset() {
 	*x = DataPlaneStatus_DeclinedPartitions{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[27]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2351,7 +2504,7 @@ func (x *DataPlaneStatus_DeclinedPartitions) String() string {
 func (*DataPlaneStatus_DeclinedPartitions) ProtoMessage() {}
 
 func (x *DataPlaneStatus_DeclinedPartitions) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[27]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2364,7 +2517,7 @@ func (x *DataPlaneStatus_DeclinedPartitions) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use DataPlaneStatus_DeclinedPartitions.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_DeclinedPartitions) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 5}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{18, 5}
 }
 
 func (x *DataPlaneStatus_DeclinedPartitions) GetBrokerId() int32 {
@@ -2409,7 +2562,7 @@ type DataPlaneStatus_UnservedPartition struct {
 
 func (x *DataPlaneStatus_UnservedPartition) Reset() {
 	*x = DataPlaneStatus_UnservedPartition{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[28]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2421,7 +2574,7 @@ func (x *DataPlaneStatus_UnservedPartition) String() string {
 func (*DataPlaneStatus_UnservedPartition) ProtoMessage() {}
 
 func (x *DataPlaneStatus_UnservedPartition) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[28]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2434,7 +2587,7 @@ func (x *DataPlaneStatus_UnservedPartition) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use DataPlaneStatus_UnservedPartition.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_UnservedPartition) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 6}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{18, 6}
 }
 
 func (x *DataPlaneStatus_UnservedPartition) GetTopic() string {
@@ -2498,7 +2651,7 @@ type DataPlaneStatus_Service struct {
 
 func (x *DataPlaneStatus_Service) Reset() {
 	*x = DataPlaneStatus_Service{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[29]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2510,7 +2663,7 @@ func (x *DataPlaneStatus_Service) String() string {
 func (*DataPlaneStatus_Service) ProtoMessage() {}
 
 func (x *DataPlaneStatus_Service) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[29]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2523,7 +2676,7 @@ func (x *DataPlaneStatus_Service) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataPlaneStatus_Service.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_Service) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 7}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{18, 7}
 }
 
 func (x *DataPlaneStatus_Service) GetTopic() string {
@@ -2634,7 +2787,7 @@ type DataPlaneStatus_Service_Partitions struct {
 
 func (x *DataPlaneStatus_Service_Partitions) Reset() {
 	*x = DataPlaneStatus_Service_Partitions{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[30]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2646,7 +2799,7 @@ func (x *DataPlaneStatus_Service_Partitions) String() string {
 func (*DataPlaneStatus_Service_Partitions) ProtoMessage() {}
 
 func (x *DataPlaneStatus_Service_Partitions) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[30]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2659,7 +2812,7 @@ func (x *DataPlaneStatus_Service_Partitions) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use DataPlaneStatus_Service_Partitions.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_Service_Partitions) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 7, 0}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{18, 7, 0}
 }
 
 func (x *DataPlaneStatus_Service_Partitions) GetCount() int32 {
@@ -2686,7 +2839,7 @@ type DataPlaneStatus_Service_Moves struct {
 
 func (x *DataPlaneStatus_Service_Moves) Reset() {
 	*x = DataPlaneStatus_Service_Moves{}
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[31]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2698,7 +2851,7 @@ func (x *DataPlaneStatus_Service_Moves) String() string {
 func (*DataPlaneStatus_Service_Moves) ProtoMessage() {}
 
 func (x *DataPlaneStatus_Service_Moves) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_quorum_proto_msgTypes[31]
+	mi := &file_kvorum_v1_quorum_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2711,7 +2864,7 @@ func (x *DataPlaneStatus_Service_Moves) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DataPlaneStatus_Service_Moves.ProtoReflect.Descriptor instead.
 func (*DataPlaneStatus_Service_Moves) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{16, 7, 1}
+	return file_kvorum_v1_quorum_proto_rawDescGZIP(), []int{18, 7, 1}
 }
 
 func (x *DataPlaneStatus_Service_Moves) GetCause() string {
@@ -2791,7 +2944,7 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x0ffault_tolerance\x18\x03 \x01(\x05R\x0efaultTolerance\"6\n" +
 	"\x15DescribeQuorumRequest\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\xe8\x04\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\"\x9c\x05\n" +
 	"\rReplicaStatus\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\x05R\x06nodeId\x12!\n" +
 	"\fdirectory_id\x18\x02 \x01(\tR\vdirectoryId\x12D\n" +
@@ -2807,7 +2960,18 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x12kafka_directory_id\x18\v \x01(\tR\x10kafkaDirectoryId\x12\x1a\n" +
 	"\bunlisted\x18\f \x01(\bR\bunlisted\x12,\n" +
 	"\x12lists_other_voters\x18\r \x01(\bR\x10listsOtherVoters\x12\x18\n" +
-	"\aloading\x18\x0e \x01(\bR\aloading\"\x9d\x01\n" +
+	"\aloading\x18\x0e \x01(\bR\aloading\x122\n" +
+	"\aprocess\x18\x0f \x01(\v2\x18.kvorum.v1.ProcessHealthR\aprocess\"\xb2\x01\n" +
+	"\rProcessHealth\x12\x1f\n" +
+	"\vstuck_loops\x18\x01 \x03(\tR\n" +
+	"stuckLoops\x12#\n" +
+	"\rstuck_workers\x18\x02 \x03(\tR\fstuckWorkers\x12+\n" +
+	"\x11directory_deleted\x18\x03 \x01(\bR\x10directoryDeleted\x12.\n" +
+	"\x13dropped_audit_lines\x18\x04 \x01(\x03R\x11droppedAuditLines\"J\n" +
+	"\rStandbyStatus\x12\x17\n" +
+	"\anode_id\x18\x01 \x01(\x05R\x06nodeId\x12 \n" +
+	"\ffetch_age_ms\x18\x02 \x01(\x03R\n" +
+	"fetchAgeMs\"\x9d\x01\n" +
 	"\x0eAddressProblem\x12\x14\n" +
 	"\x05cause\x18\x01 \x01(\tR\x05cause\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x120\n" +
@@ -2941,7 +3105,7 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\fbroker_count\x18\x03 \x01(\x05R\vbrokerCount\x12\x1f\n" +
 	"\vtopic_count\x18\x04 \x01(\x03R\n" +
 	"topicCountB\x16\n" +
-	"\x14_last_commit_time_ms\"\xf6\b\n" +
+	"\x14_last_commit_time_ms\"\xde\t\n" +
 	"\x16DescribeQuorumResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12%\n" +
@@ -2970,7 +3134,9 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x06rivals\x18  \x03(\v2\x10.kvorum.v1.RivalR\x06rivals\x12\"\n" +
 	"\n" +
 	"yielded_to\x18! \x01(\x05H\x01R\tyieldedTo\x88\x01\x01\x12D\n" +
-	"\rsnapshot_copy\x18\" \x01(\v2\x1f.kvorum.v1.SnapshotCopyProgressR\fsnapshotCopyB\x19\n" +
+	"\rsnapshot_copy\x18\" \x01(\v2\x1f.kvorum.v1.SnapshotCopyProgressR\fsnapshotCopy\x122\n" +
+	"\aprocess\x18# \x01(\v2\x18.kvorum.v1.ProcessHealthR\aprocess\x122\n" +
+	"\astandby\x18$ \x01(\v2\x18.kvorum.v1.StandbyStatusR\astandbyB\x19\n" +
 	"\x17_failures_tolerated_nowB\r\n" +
 	"\v_yielded_to\"Z\n" +
 	"\x14SnapshotCopyProgress\x12!\n" +
@@ -3014,7 +3180,7 @@ func file_kvorum_v1_quorum_proto_rawDescGZIP() []byte {
 }
 
 var file_kvorum_v1_quorum_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_kvorum_v1_quorum_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
+var file_kvorum_v1_quorum_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
 var file_kvorum_v1_quorum_proto_goTypes = []any{
 	(DiskState)(0),                             // 0: kvorum.v1.DiskState
 	(DataPlaneStatus_TenantProblem_Cause)(0),   // 1: kvorum.v1.DataPlaneStatus.TenantProblem.Cause
@@ -3033,88 +3199,93 @@ var file_kvorum_v1_quorum_proto_goTypes = []any{
 	(*DescribeClusterResponse)(nil),            // 14: kvorum.v1.DescribeClusterResponse
 	(*DescribeQuorumRequest)(nil),              // 15: kvorum.v1.DescribeQuorumRequest
 	(*ReplicaStatus)(nil),                      // 16: kvorum.v1.ReplicaStatus
-	(*AddressProblem)(nil),                     // 17: kvorum.v1.AddressProblem
-	(*DataPlaneStatus)(nil),                    // 18: kvorum.v1.DataPlaneStatus
-	(*NodeSecurity)(nil),                       // 19: kvorum.v1.NodeSecurity
-	(*GenerationSummary)(nil),                  // 20: kvorum.v1.GenerationSummary
-	(*DescribeQuorumResponse)(nil),             // 21: kvorum.v1.DescribeQuorumResponse
-	(*SnapshotCopyProgress)(nil),               // 22: kvorum.v1.SnapshotCopyProgress
-	(*Rival)(nil),                              // 23: kvorum.v1.Rival
-	(*DataPlaneStatus_RefusedBroker)(nil),      // 24: kvorum.v1.DataPlaneStatus.RefusedBroker
-	(*DataPlaneStatus_FillingNamespace)(nil),   // 25: kvorum.v1.DataPlaneStatus.FillingNamespace
-	(*DataPlaneStatus_FillingSession)(nil),     // 26: kvorum.v1.DataPlaneStatus.FillingSession
-	(*DataPlaneStatus_Room)(nil),               // 27: kvorum.v1.DataPlaneStatus.Room
-	(*DataPlaneStatus_TenantProblem)(nil),      // 28: kvorum.v1.DataPlaneStatus.TenantProblem
-	(*DataPlaneStatus_DeclinedPartitions)(nil), // 29: kvorum.v1.DataPlaneStatus.DeclinedPartitions
-	(*DataPlaneStatus_UnservedPartition)(nil),  // 30: kvorum.v1.DataPlaneStatus.UnservedPartition
-	(*DataPlaneStatus_Service)(nil),            // 31: kvorum.v1.DataPlaneStatus.Service
-	(*DataPlaneStatus_Service_Partitions)(nil), // 32: kvorum.v1.DataPlaneStatus.Service.Partitions
-	(*DataPlaneStatus_Service_Moves)(nil),      // 33: kvorum.v1.DataPlaneStatus.Service.Moves
-	(*Endpoint)(nil),                           // 34: kvorum.v1.Endpoint
-	(*ResponseHeader)(nil),                     // 35: kvorum.v1.ResponseHeader
-	(PartitionOwner_State)(0),                  // 36: kvorum.v1.PartitionOwner.State
+	(*ProcessHealth)(nil),                      // 17: kvorum.v1.ProcessHealth
+	(*StandbyStatus)(nil),                      // 18: kvorum.v1.StandbyStatus
+	(*AddressProblem)(nil),                     // 19: kvorum.v1.AddressProblem
+	(*DataPlaneStatus)(nil),                    // 20: kvorum.v1.DataPlaneStatus
+	(*NodeSecurity)(nil),                       // 21: kvorum.v1.NodeSecurity
+	(*GenerationSummary)(nil),                  // 22: kvorum.v1.GenerationSummary
+	(*DescribeQuorumResponse)(nil),             // 23: kvorum.v1.DescribeQuorumResponse
+	(*SnapshotCopyProgress)(nil),               // 24: kvorum.v1.SnapshotCopyProgress
+	(*Rival)(nil),                              // 25: kvorum.v1.Rival
+	(*DataPlaneStatus_RefusedBroker)(nil),      // 26: kvorum.v1.DataPlaneStatus.RefusedBroker
+	(*DataPlaneStatus_FillingNamespace)(nil),   // 27: kvorum.v1.DataPlaneStatus.FillingNamespace
+	(*DataPlaneStatus_FillingSession)(nil),     // 28: kvorum.v1.DataPlaneStatus.FillingSession
+	(*DataPlaneStatus_Room)(nil),               // 29: kvorum.v1.DataPlaneStatus.Room
+	(*DataPlaneStatus_TenantProblem)(nil),      // 30: kvorum.v1.DataPlaneStatus.TenantProblem
+	(*DataPlaneStatus_DeclinedPartitions)(nil), // 31: kvorum.v1.DataPlaneStatus.DeclinedPartitions
+	(*DataPlaneStatus_UnservedPartition)(nil),  // 32: kvorum.v1.DataPlaneStatus.UnservedPartition
+	(*DataPlaneStatus_Service)(nil),            // 33: kvorum.v1.DataPlaneStatus.Service
+	(*DataPlaneStatus_Service_Partitions)(nil), // 34: kvorum.v1.DataPlaneStatus.Service.Partitions
+	(*DataPlaneStatus_Service_Moves)(nil),      // 35: kvorum.v1.DataPlaneStatus.Service.Moves
+	(*Endpoint)(nil),                           // 36: kvorum.v1.Endpoint
+	(*ResponseHeader)(nil),                     // 37: kvorum.v1.ResponseHeader
+	(PartitionOwner_State)(0),                  // 38: kvorum.v1.PartitionOwner.State
 }
 var file_kvorum_v1_quorum_proto_depIdxs = []int32{
-	34, // 0: kvorum.v1.QuorumVoter.controller_endpoint:type_name -> kvorum.v1.Endpoint
+	36, // 0: kvorum.v1.QuorumVoter.controller_endpoint:type_name -> kvorum.v1.Endpoint
 	2,  // 1: kvorum.v1.QuorumView.voters:type_name -> kvorum.v1.QuorumVoter
 	2,  // 2: kvorum.v1.AddVoterRequest.voter:type_name -> kvorum.v1.QuorumVoter
-	35, // 3: kvorum.v1.AddVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	37, // 3: kvorum.v1.AddVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
 	3,  // 4: kvorum.v1.AddVoterResponse.quorum:type_name -> kvorum.v1.QuorumView
-	35, // 5: kvorum.v1.RemoveVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	37, // 5: kvorum.v1.RemoveVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
 	3,  // 6: kvorum.v1.RemoveVoterResponse.quorum:type_name -> kvorum.v1.QuorumView
 	2,  // 7: kvorum.v1.UpdateVoterRequest.voter:type_name -> kvorum.v1.QuorumVoter
-	35, // 8: kvorum.v1.UpdateVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	37, // 8: kvorum.v1.UpdateVoterResponse.header:type_name -> kvorum.v1.ResponseHeader
 	3,  // 9: kvorum.v1.UpdateVoterResponse.quorum:type_name -> kvorum.v1.QuorumView
-	35, // 10: kvorum.v1.TransferLeadershipResponse.header:type_name -> kvorum.v1.ResponseHeader
+	37, // 10: kvorum.v1.TransferLeadershipResponse.header:type_name -> kvorum.v1.ResponseHeader
 	3,  // 11: kvorum.v1.TransferLeadershipResponse.quorum:type_name -> kvorum.v1.QuorumView
-	34, // 12: kvorum.v1.ControllerNode.controller_endpoint:type_name -> kvorum.v1.Endpoint
-	35, // 13: kvorum.v1.DescribeClusterResponse.header:type_name -> kvorum.v1.ResponseHeader
+	36, // 12: kvorum.v1.ControllerNode.controller_endpoint:type_name -> kvorum.v1.Endpoint
+	37, // 13: kvorum.v1.DescribeClusterResponse.header:type_name -> kvorum.v1.ResponseHeader
 	13, // 14: kvorum.v1.DescribeClusterResponse.controllers:type_name -> kvorum.v1.ControllerNode
-	34, // 15: kvorum.v1.ReplicaStatus.controller_endpoint:type_name -> kvorum.v1.Endpoint
+	36, // 15: kvorum.v1.ReplicaStatus.controller_endpoint:type_name -> kvorum.v1.Endpoint
 	0,  // 16: kvorum.v1.ReplicaStatus.disk:type_name -> kvorum.v1.DiskState
-	17, // 17: kvorum.v1.ReplicaStatus.address_problem:type_name -> kvorum.v1.AddressProblem
-	24, // 18: kvorum.v1.DataPlaneStatus.refused_brokers:type_name -> kvorum.v1.DataPlaneStatus.RefusedBroker
-	25, // 19: kvorum.v1.DataPlaneStatus.filling_namespaces:type_name -> kvorum.v1.DataPlaneStatus.FillingNamespace
-	26, // 20: kvorum.v1.DataPlaneStatus.filling_sessions:type_name -> kvorum.v1.DataPlaneStatus.FillingSession
-	27, // 21: kvorum.v1.DataPlaneStatus.room:type_name -> kvorum.v1.DataPlaneStatus.Room
-	28, // 22: kvorum.v1.DataPlaneStatus.tenant_problems:type_name -> kvorum.v1.DataPlaneStatus.TenantProblem
-	29, // 23: kvorum.v1.DataPlaneStatus.declined_partitions:type_name -> kvorum.v1.DataPlaneStatus.DeclinedPartitions
-	30, // 24: kvorum.v1.DataPlaneStatus.unserved_partitions:type_name -> kvorum.v1.DataPlaneStatus.UnservedPartition
-	31, // 25: kvorum.v1.DataPlaneStatus.services:type_name -> kvorum.v1.DataPlaneStatus.Service
-	35, // 26: kvorum.v1.DescribeQuorumResponse.header:type_name -> kvorum.v1.ResponseHeader
-	16, // 27: kvorum.v1.DescribeQuorumResponse.voters:type_name -> kvorum.v1.ReplicaStatus
-	16, // 28: kvorum.v1.DescribeQuorumResponse.observers:type_name -> kvorum.v1.ReplicaStatus
-	2,  // 29: kvorum.v1.DescribeQuorumResponse.committed_voters:type_name -> kvorum.v1.QuorumVoter
-	19, // 30: kvorum.v1.DescribeQuorumResponse.security:type_name -> kvorum.v1.NodeSecurity
-	18, // 31: kvorum.v1.DescribeQuorumResponse.data_plane:type_name -> kvorum.v1.DataPlaneStatus
-	20, // 32: kvorum.v1.DescribeQuorumResponse.generation_summary:type_name -> kvorum.v1.GenerationSummary
-	23, // 33: kvorum.v1.DescribeQuorumResponse.rivals:type_name -> kvorum.v1.Rival
-	22, // 34: kvorum.v1.DescribeQuorumResponse.snapshot_copy:type_name -> kvorum.v1.SnapshotCopyProgress
-	1,  // 35: kvorum.v1.DataPlaneStatus.TenantProblem.cause:type_name -> kvorum.v1.DataPlaneStatus.TenantProblem.Cause
-	36, // 36: kvorum.v1.DataPlaneStatus.UnservedPartition.state:type_name -> kvorum.v1.PartitionOwner.State
-	32, // 37: kvorum.v1.DataPlaneStatus.Service.unassigned:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
-	32, // 38: kvorum.v1.DataPlaneStatus.Service.parked_by_controller:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
-	32, // 39: kvorum.v1.DataPlaneStatus.Service.parked_by_operator:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
-	33, // 40: kvorum.v1.DataPlaneStatus.Service.moves:type_name -> kvorum.v1.DataPlaneStatus.Service.Moves
-	32, // 41: kvorum.v1.DataPlaneStatus.Service.oversized:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
-	32, // 42: kvorum.v1.DataPlaneStatus.Service.without_standby:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
-	15, // 43: kvorum.v1.QuorumService.DescribeQuorum:input_type -> kvorum.v1.DescribeQuorumRequest
-	12, // 44: kvorum.v1.QuorumService.DescribeCluster:input_type -> kvorum.v1.DescribeClusterRequest
-	4,  // 45: kvorum.v1.QuorumService.AddVoter:input_type -> kvorum.v1.AddVoterRequest
-	6,  // 46: kvorum.v1.QuorumService.RemoveVoter:input_type -> kvorum.v1.RemoveVoterRequest
-	8,  // 47: kvorum.v1.QuorumService.UpdateVoter:input_type -> kvorum.v1.UpdateVoterRequest
-	10, // 48: kvorum.v1.QuorumService.TransferLeadership:input_type -> kvorum.v1.TransferLeadershipRequest
-	21, // 49: kvorum.v1.QuorumService.DescribeQuorum:output_type -> kvorum.v1.DescribeQuorumResponse
-	14, // 50: kvorum.v1.QuorumService.DescribeCluster:output_type -> kvorum.v1.DescribeClusterResponse
-	5,  // 51: kvorum.v1.QuorumService.AddVoter:output_type -> kvorum.v1.AddVoterResponse
-	7,  // 52: kvorum.v1.QuorumService.RemoveVoter:output_type -> kvorum.v1.RemoveVoterResponse
-	9,  // 53: kvorum.v1.QuorumService.UpdateVoter:output_type -> kvorum.v1.UpdateVoterResponse
-	11, // 54: kvorum.v1.QuorumService.TransferLeadership:output_type -> kvorum.v1.TransferLeadershipResponse
-	49, // [49:55] is the sub-list for method output_type
-	43, // [43:49] is the sub-list for method input_type
-	43, // [43:43] is the sub-list for extension type_name
-	43, // [43:43] is the sub-list for extension extendee
-	0,  // [0:43] is the sub-list for field type_name
+	19, // 17: kvorum.v1.ReplicaStatus.address_problem:type_name -> kvorum.v1.AddressProblem
+	17, // 18: kvorum.v1.ReplicaStatus.process:type_name -> kvorum.v1.ProcessHealth
+	26, // 19: kvorum.v1.DataPlaneStatus.refused_brokers:type_name -> kvorum.v1.DataPlaneStatus.RefusedBroker
+	27, // 20: kvorum.v1.DataPlaneStatus.filling_namespaces:type_name -> kvorum.v1.DataPlaneStatus.FillingNamespace
+	28, // 21: kvorum.v1.DataPlaneStatus.filling_sessions:type_name -> kvorum.v1.DataPlaneStatus.FillingSession
+	29, // 22: kvorum.v1.DataPlaneStatus.room:type_name -> kvorum.v1.DataPlaneStatus.Room
+	30, // 23: kvorum.v1.DataPlaneStatus.tenant_problems:type_name -> kvorum.v1.DataPlaneStatus.TenantProblem
+	31, // 24: kvorum.v1.DataPlaneStatus.declined_partitions:type_name -> kvorum.v1.DataPlaneStatus.DeclinedPartitions
+	32, // 25: kvorum.v1.DataPlaneStatus.unserved_partitions:type_name -> kvorum.v1.DataPlaneStatus.UnservedPartition
+	33, // 26: kvorum.v1.DataPlaneStatus.services:type_name -> kvorum.v1.DataPlaneStatus.Service
+	37, // 27: kvorum.v1.DescribeQuorumResponse.header:type_name -> kvorum.v1.ResponseHeader
+	16, // 28: kvorum.v1.DescribeQuorumResponse.voters:type_name -> kvorum.v1.ReplicaStatus
+	16, // 29: kvorum.v1.DescribeQuorumResponse.observers:type_name -> kvorum.v1.ReplicaStatus
+	2,  // 30: kvorum.v1.DescribeQuorumResponse.committed_voters:type_name -> kvorum.v1.QuorumVoter
+	21, // 31: kvorum.v1.DescribeQuorumResponse.security:type_name -> kvorum.v1.NodeSecurity
+	20, // 32: kvorum.v1.DescribeQuorumResponse.data_plane:type_name -> kvorum.v1.DataPlaneStatus
+	22, // 33: kvorum.v1.DescribeQuorumResponse.generation_summary:type_name -> kvorum.v1.GenerationSummary
+	25, // 34: kvorum.v1.DescribeQuorumResponse.rivals:type_name -> kvorum.v1.Rival
+	24, // 35: kvorum.v1.DescribeQuorumResponse.snapshot_copy:type_name -> kvorum.v1.SnapshotCopyProgress
+	17, // 36: kvorum.v1.DescribeQuorumResponse.process:type_name -> kvorum.v1.ProcessHealth
+	18, // 37: kvorum.v1.DescribeQuorumResponse.standby:type_name -> kvorum.v1.StandbyStatus
+	1,  // 38: kvorum.v1.DataPlaneStatus.TenantProblem.cause:type_name -> kvorum.v1.DataPlaneStatus.TenantProblem.Cause
+	38, // 39: kvorum.v1.DataPlaneStatus.UnservedPartition.state:type_name -> kvorum.v1.PartitionOwner.State
+	34, // 40: kvorum.v1.DataPlaneStatus.Service.unassigned:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	34, // 41: kvorum.v1.DataPlaneStatus.Service.parked_by_controller:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	34, // 42: kvorum.v1.DataPlaneStatus.Service.parked_by_operator:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	35, // 43: kvorum.v1.DataPlaneStatus.Service.moves:type_name -> kvorum.v1.DataPlaneStatus.Service.Moves
+	34, // 44: kvorum.v1.DataPlaneStatus.Service.oversized:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	34, // 45: kvorum.v1.DataPlaneStatus.Service.without_standby:type_name -> kvorum.v1.DataPlaneStatus.Service.Partitions
+	15, // 46: kvorum.v1.QuorumService.DescribeQuorum:input_type -> kvorum.v1.DescribeQuorumRequest
+	12, // 47: kvorum.v1.QuorumService.DescribeCluster:input_type -> kvorum.v1.DescribeClusterRequest
+	4,  // 48: kvorum.v1.QuorumService.AddVoter:input_type -> kvorum.v1.AddVoterRequest
+	6,  // 49: kvorum.v1.QuorumService.RemoveVoter:input_type -> kvorum.v1.RemoveVoterRequest
+	8,  // 50: kvorum.v1.QuorumService.UpdateVoter:input_type -> kvorum.v1.UpdateVoterRequest
+	10, // 51: kvorum.v1.QuorumService.TransferLeadership:input_type -> kvorum.v1.TransferLeadershipRequest
+	23, // 52: kvorum.v1.QuorumService.DescribeQuorum:output_type -> kvorum.v1.DescribeQuorumResponse
+	14, // 53: kvorum.v1.QuorumService.DescribeCluster:output_type -> kvorum.v1.DescribeClusterResponse
+	5,  // 54: kvorum.v1.QuorumService.AddVoter:output_type -> kvorum.v1.AddVoterResponse
+	7,  // 55: kvorum.v1.QuorumService.RemoveVoter:output_type -> kvorum.v1.RemoveVoterResponse
+	9,  // 56: kvorum.v1.QuorumService.UpdateVoter:output_type -> kvorum.v1.UpdateVoterResponse
+	11, // 57: kvorum.v1.QuorumService.TransferLeadership:output_type -> kvorum.v1.TransferLeadershipResponse
+	52, // [52:58] is the sub-list for method output_type
+	46, // [46:52] is the sub-list for method input_type
+	46, // [46:46] is the sub-list for extension type_name
+	46, // [46:46] is the sub-list for extension extendee
+	0,  // [0:46] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_quorum_proto_init() }
@@ -3125,16 +3296,16 @@ func file_kvorum_v1_quorum_proto_init() {
 	file_kvorum_v1_access_proto_init()
 	file_kvorum_v1_common_proto_init()
 	file_kvorum_v1_retry_proto_init()
-	file_kvorum_v1_quorum_proto_msgTypes[18].OneofWrappers = []any{}
-	file_kvorum_v1_quorum_proto_msgTypes[19].OneofWrappers = []any{}
-	file_kvorum_v1_quorum_proto_msgTypes[23].OneofWrappers = []any{}
+	file_kvorum_v1_quorum_proto_msgTypes[20].OneofWrappers = []any{}
+	file_kvorum_v1_quorum_proto_msgTypes[21].OneofWrappers = []any{}
+	file_kvorum_v1_quorum_proto_msgTypes[25].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_quorum_proto_rawDesc), len(file_kvorum_v1_quorum_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   32,
+			NumMessages:   34,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
