@@ -70,6 +70,56 @@ TEST(HealthTest, HealthyClustersHaveNoProblems) {
   EXPECT_EQ(Assess(HealthyView()).data_plane().state(), "healthy");
 }
 
+TEST(HealthTest, AStuckLoopCostsFaultToleranceAndAStuckPoolDoesNot) {
+  View view = HealthyView();
+  Voter(view, 2).mutable_process()->add_stuck_workers("kv-reader");
+  EXPECT_EQ(Brief(Assess(view)), "degraded 1 thread_stuck");
+  Voter(view, 1).mutable_process()->add_stuck_loops("kv-etcd");
+  const v1::HealthReport report = Assess(view);
+  EXPECT_EQ(Brief(report), "degraded 0 thread_stuck thread_stuck");
+  EXPECT_EQ(report.problems(0).text(), "Node 1 has a stuck loop: kv-etcd.");
+}
+
+TEST(HealthTest, NeverAdvisesToRestartAControllerWhoseDirectoryIsDeleted) {
+  View view = HealthyView();
+  Voter(view, 2).mutable_process()->set_directory_deleted(true);
+  Voter(view, 2).mutable_process()->add_stuck_loops("kv-commit");
+  Voter(view, 2).set_client_endpoint("host-b:7400");
+  const v1::HealthReport report = Assess(view);
+  EXPECT_EQ(Brief(report), "degraded 0 directory_deleted");
+  EXPECT_THAT(report.problems(0).fix(), HasSubstr("--endpoints host-b:7400 backup save --stale"));
+
+  View alone = HealthyView(1);
+  alone.set_active_controller(false);
+  alone.mutable_process()->set_directory_deleted(true);
+  EXPECT_EQ(Brief(Assess(alone, {{1, {.result = Contact::kAnswers}}})),
+            "unavailable 0 directory_deleted");
+}
+
+TEST(HealthTest, LostAuditLinesAreOnlyAWarning) {
+  View view = HealthyView();
+  view.mutable_process()->set_dropped_audit_lines(3);
+  EXPECT_EQ(Brief(Assess(view)), "healthy 1 audit_lines_dropped");
+}
+
+TEST(HealthTest, WatchesTheDeclaredStandby) {
+  View view = HealthyView();
+  v1::ReplicaStatus& observer = *view.add_observers();
+  observer.set_node_id(11);
+  observer.set_log_end_offset(40);
+  observer.set_last_caught_up_age_ms(60'000);
+  EXPECT_EQ(Brief(Assess(view)), "healthy 1");
+  EXPECT_EQ(Brief(Assess(view, {{2, {.result = Contact::kAnswers, .standby_id = 11}}})),
+            "healthy 1 standby_unwatched");
+  view.mutable_standby()->set_node_id(11);
+  EXPECT_EQ(Brief(Assess(view)), "degraded 1 standby_behind");
+  observer.set_last_caught_up_age_ms(5'000);
+  EXPECT_EQ(Brief(Assess(view)), "healthy 1");
+  view.clear_observers();
+  view.mutable_standby()->set_fetch_age_ms(10'000);
+  EXPECT_EQ(Brief(Assess(view)), "degraded 1 standby_behind");
+}
+
 TEST(HealthTest, NamesOversizedPartitionsAndMissingStandbys) {
   View view = HealthyView();
   v1::DataPlaneStatus::Service& service = *view.mutable_data_plane()->add_services();
