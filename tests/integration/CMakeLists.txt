@@ -46,6 +46,8 @@ add_test(NAME auto_join_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/auto_join_test.
 set_tests_properties(auto_join_test PROPERTIES LABELS integration TIMEOUT 600)
 add_test(NAME filling_disk_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/filling_disk_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 set_tests_properties(filling_disk_test PROPERTIES LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77)
+add_test(NAME true_health_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/true_health_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+set_tests_properties(true_health_test PROPERTIES LABELS integration TIMEOUT 900)
 add_test(NAME safe_defaults_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/safe_defaults_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 set_tests_properties(safe_defaults_test PROPERTIES LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77)
 add_test(NAME tenant_operator_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tenant_operator_test.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
