@@ -50,6 +50,25 @@ groups:
             {{ if $labels.node_id }}Preview the replacement with
             `kvorumctl quorum replace-disk --node-id {{ $labels.node_id }} --dry-run`.{{ end }}
 
+      - alert: KvorumDirectoryDeleted
+        expr: kvorum_data_directory_deleted == 1
+        labels: {severity: critical}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumdirectorydeleted
+          summary: "{{ $labels.instance }}: the data directory was deleted, so the data is only in memory"
+          description: >-
+            Do not restart the controller. Run `kvorumctl status` for the command that saves its data.
+
+      - alert: KvorumThreadStuck
+        expr: kvorum_stuck_threads > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumthreadstuck
+          summary: "{{ $labels.instance }}: a {{ $labels.kind }} thread makes no progress"
+          description: >-
+            Run `kvorumctl status` for its name. Check the controller's disk and CPU limit, and otherwise restart it.
+
       - alert: KvorumReadOnly
         expr: kvorum_read_only == 1
         labels: {severity: critical}
@@ -145,6 +164,25 @@ groups:
           summary: "{{ $labels.job }}: {{ $value }} of the voters add no fault tolerance ({{ $labels.kind }})"
           description: >-
             Run `kvorumctl status` to see which voters have an outdated address, are behind or are out of disk space.
+
+      - alert: KvorumStandbyBehind
+        expr: kvorum_health_problems{kind="standby_behind"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumstandbybehind
+          summary: "{{ $labels.job }}: the standby does not fetch the log, or does not keep up"
+          description: >-
+            Run `kvorumctl status` for the time since its last fetch. Start it, or check its disk and network.
+
+      - alert: KvorumAuditLinesDropped
+        expr: increase(kvorum_log_dropped_lines_total{kind="audit"}[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/operations/troubleshooting.md#kvorumauditlinesdropped
+          summary: "{{ $labels.instance }}: audit lines are missing from the log"
+          description: >-
+            Check the log collector. The runbook shows how to recover the changes from the history.
 
       - alert: KvorumDiskFilling
         # The prediction needs at least two hours of data.

@@ -517,3 +517,23 @@ tests:
         eval_time: 16m
         exp_samples:
           - {labels: '{alertname="KvorumBrokersHeldBack"}', value: 1}
+
+  - name: a directory is deleted, a loop is stuck, audit lines are lost and the standby is silent
+    interval: 1m
+    input_series:
+      - *up
+      - *active
+      - {series: 'kvorum_data_directory_deleted{job="kvorum",instance="b"}', values: '0+0x4 1+0x30'}
+      - {series: 'kvorum_stuck_threads{job="kvorum",instance="a",kind="loop"}', values: '0+0x4 1+0x30'}
+      - {series: 'kvorum_log_dropped_lines_total{job="kvorum",instance="a",kind="audit"}', values: '0+0x4 1+0x30'}
+      - {series: 'kvorum_log_dropped_lines_total{job="kvorum",instance="a",kind="other"}', values: '0+9x35'}
+      - {series: 'kvorum_health_problems{job="kvorum",instance="a",kind="standby_behind"}', values: '0+0x4 1+0x30'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 4m, exp_samples: []}
+      - expr: *firing
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="KvorumDirectoryDeleted"}', value: 1}
+          - {labels: '{alertname="KvorumThreadStuck"}', value: 1}
+          - {labels: '{alertname="KvorumAuditLinesDropped"}', value: 1}
+          - {labels: '{alertname="KvorumStandbyBehind"}', value: 1}
