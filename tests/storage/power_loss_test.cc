@@ -330,10 +330,12 @@ TEST_F(DiskFaultTest, AFailedFlushIsFatal) {
 TEST_F(DiskFaultTest, AFailedAppendEndsTheProcess) {
   ::testing::FLAGS_gtest_death_test_style = "threadsafe";
   const auto write_on_a_failing_disk = [this] {
-    options_.on_fatal = [](const absl::Status&) { std::_Exit(kExitStorageFailed); };
+    options_.on_fatal = [this](const absl::Status&) {
+      std::filesystem::remove_all(dir_.path());  // the exit runs no destructor
+      std::_Exit(kExitStorageFailed);
+    };
     Storage& storage = Open();
     fs_->FailAppendsTo(".log");
-    std::filesystem::remove_all(dir_.path());  // nobody will after the end; open files go on
     (void)testing::Write(storage, Appending({log_.Append(Epoch(1))}));
   };
   const auto stopped = [](int status) {
