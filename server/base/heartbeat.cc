@@ -14,8 +14,8 @@ struct Registry {
 };
 
 Registry& TheRegistry() {
-  static auto* const kRegistry = new Registry;  // never destroyed, because threads outlive main
-  return *kRegistry;
+  static auto* const registry = new Registry;  // never destroyed, because threads outlive main
+  return *registry;
 }
 
 void ScheduleBeat(const std::shared_ptr<Heartbeat>& heartbeat, const LoopTimer& timer) {

@@ -141,9 +141,8 @@ struct Loggers {
 };
 
 Loggers& TheLoggers() {
-  static auto* const kLoggers =
-      new Loggers;  // never destroyed, because threads log during the exit
-  return *kLoggers;
+  static auto* const loggers = new Loggers;  // never destroyed, because threads log during the exit
+  return *loggers;
 }
 
 }  // namespace

@@ -82,8 +82,8 @@ int64_t LogQueue::dropped_count() {
 }
 
 bool WriteLogText(int fd, std::string_view text) {
-  static auto* const kMutex = new Mutex;  // never destroyed, because threads log during the exit
-  const MutexLock lock(*kMutex);
+  static auto* const mutex = new Mutex;  // never destroyed, because threads log during the exit
+  const MutexLock lock(*mutex);
   while (!text.empty()) {
     if (const ssize_t written = ::write(fd, text.data(), text.size()); written >= 0) {
       text.remove_prefix(static_cast<size_t>(written));

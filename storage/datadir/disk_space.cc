@@ -19,13 +19,13 @@ constexpr int64_t kPlentyBytes = int64_t{1} << 30;
 
 // Returns false for the root of a user namespace that is another user outside of it.
 bool IsRoot() {
-  static const bool kIsMappedToRoot = [] {
+  static const bool is_mapped_to_root = [] {
     int64_t inside = 0;
     int64_t outside = 0;
     std::ifstream("/proc/self/uid_map") >> inside >> outside;
     return inside == 0 && outside == 0;
   }();
-  return ::geteuid() == 0 && kIsMappedToRoot;
+  return ::geteuid() == 0 && is_mapped_to_root;
 }
 
 }  // namespace
