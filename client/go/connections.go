@@ -140,11 +140,17 @@ func (c *connections) open(address string, shared *gates) (*connection, error) {
 	return opened, nil
 }
 
+// windowBytes is the size of the flow control windows, and the largest size that gRPC would choose.
+// With a fixed size, gRPC does not send a ping after each message to measure the bandwidth.
+const windowBytes = 16 << 20
+
 func (c *connections) dialOptions() []grpc.DialOption {
 	return append([]grpc.DialOption{
 		grpc.WithTransportCredentials(c.security),
 		grpc.WithNoProxy(),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxResponseBytes)),
+		grpc.WithStaticStreamWindowSize(windowBytes),
+		grpc.WithStaticConnWindowSize(windowBytes),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff: backoff.Config{

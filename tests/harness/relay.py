@@ -22,6 +22,8 @@ class Relay(contextlib.ExitStack):
             self._is_up.set()
         self.response_delay_s = 0.0  # latency on the way back; it can be set once
         self.empty_connections = 0  # that the client closed without sending a byte
+        # If this is a list, it gets the requests and the responses of each later connection.
+        self.recordings: list[tuple[bytearray, bytearray]] | None = None
         self._connections: dict[socket.socket, socket.socket] = {}  # from the client's end to the target's
         self.listen()
         self.callback(self.stop_listening)
@@ -61,13 +63,17 @@ class Relay(contextlib.ExitStack):
             if not client.recv(1, socket.MSG_PEEK):
                 self.empty_connections += 1
             server.connect(loopback(self._target))
-            responses = threading.Thread(target=self._pump, args=(server, client, True), daemon=True)
+            sent, received = bytearray(), bytearray()
+            if self.recordings is not None:
+                self.recordings.append((sent, received))
+            responses = threading.Thread(target=self._pump, args=(server, client, received, True), daemon=True)
             responses.start()
-            self._pump(client, server)
+            self._pump(client, server, sent)
             responses.join()
         self._connections.pop(client, None)
 
-    def _pump(self, source: socket.socket, destination: socket.socket, is_response: bool = False) -> None:
+    def _pump(self, source: socket.socket, destination: socket.socket, recording: bytearray,
+              is_response: bool = False) -> None:
         def send_at(due: float, data: bytes) -> None:
             time.sleep(max(due - time.monotonic(), 0))
             destination.sendall(data)
@@ -75,6 +81,8 @@ class Relay(contextlib.ExitStack):
         with contextlib.suppress(OSError), ThreadPoolExecutor(1) as delay_line:
             destination.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             while (chunk := source.recv(1 << 16)) and self._is_up.wait():
+                if self.recordings is not None:
+                    recording += chunk
                 if is_response and self.response_delay_s:
                     delay_line.submit(send_at, time.monotonic() + self.response_delay_s, chunk)
                 else:

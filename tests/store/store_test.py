@@ -16,6 +16,7 @@ from harness import Quorum, say, wait_for
 from model import Scan
 from random_calls import KEYS, RandomCalls
 from register import check_linearizable, use_register
+from subscriber_frames import check_subscriber_frames
 
 CALLERS, REGISTER_CALLERS, STEPS, FAILOVERS = 12, 4, 60, 2
 MAX_VALUE_BYTES = 1_000_000
@@ -185,6 +186,7 @@ def main() -> None:
             check_large_values(Checker(driver, f"{mode}-large"))
         for check in (check_many_pages, check_expiry, check_updates, check_lost_positions, check_positions):
             check(Checker(driver, check.__name__))
+        check_subscriber_frames(quorum, driver, command)
 
 
 if __name__ == "__main__":

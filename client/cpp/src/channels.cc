@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <grpcpp/completion_queue.h>
+#include <grpcpp/version_info.h>
 
 #include <algorithm>
 #include <cstdlib>
@@ -208,6 +209,13 @@ std::shared_ptr<grpc::Channel> Channels::MakeChannel(
   args.SetInt("grpc.http2.ping_timeout_ms", kKeepaliveTimeoutMs);
   // A subscriber only listens; with the default of two, gRPC stops pinging for it.
   args.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
+#if GRPC_CPP_VERSION_MAJOR > 1 || GRPC_CPP_VERSION_MINOR >= 83
+  // A fixed window replaces the pings that measure the bandwidth. It is large, for snapshots over
+  // long links. gRPC 1.51 needs the pings, because without them it keeps the connection's window at
+  // 64 KiB (https://github.com/grpc/grpc/pull/39585).
+  args.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
+  args.SetInt(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, 16 << 20);
+#endif
   args.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, kMinTimeBetweenResolutionsMs);
   args.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, by_proxy ? 1 : 0);
   // Otherwise a replacement channel would share the connection of the old one.

@@ -25,6 +25,9 @@ CHANNEL_OPTIONS: dict[str, int | str] = {
     "grpc.keepalive_timeout_ms": 5_000,
     "grpc.http2.ping_timeout_ms": 5_000,  # newer versions of grpcio apply this one to keepalive pings
     "grpc.http2.max_pings_without_data": 0,  # a subscriber only listens
+    # A fixed window replaces the pings that measure the bandwidth. It is large, for snapshots over long links.
+    "grpc.http2.bdp_probe": 0,
+    "grpc.http2.lookahead_bytes": 16 << 20,
     "grpc.enable_http_proxy": 0,
     "grpc.use_local_subchannel_pool": 1,  # else a new channel shares the connection of the one before
     "grpc.max_receive_message_length": 16 << 20,

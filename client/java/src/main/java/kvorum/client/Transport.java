@@ -14,6 +14,9 @@ import javax.net.ssl.SSLContext;
 
 /** Creates channels on gRPC's private copy of Netty, whichever transports the application has. */
 final class Transport {
+  // A fixed window replaces the pings that measure the bandwidth. It is large, for snapshots over
+  // long links.
+  private static final int WINDOW_BYTES = 16 << 20;
   private static final ApplicationProtocolConfig HTTP2 = new ApplicationProtocolConfig(
       ApplicationProtocolConfig.Protocol.ALPN,
       ApplicationProtocolConfig.SelectorFailureBehavior.NO_ADVERTISE,
@@ -30,6 +33,7 @@ final class Transport {
   }
 
   static ManagedChannelBuilder<?> channelBuilder(URI address, ChannelCredentials credentials) {
-    return NettyChannelBuilder.forAddress(address.getHost(), address.getPort(), credentials);
+    return NettyChannelBuilder.forAddress(address.getHost(), address.getPort(), credentials)
+        .flowControlWindow(WINDOW_BYTES);
   }
 }
