@@ -69,10 +69,9 @@ void TenantDuty::HandleWrites(Now now, const v1::ForwardWritesRequest& request,
       replies_.Arrive(now.now + config_.default_command_timeout);
   v1::ForwardWritesResponse response;
   Sender& sender = senders_[request.process()];
-  bool is_new = request.batch() > sender.last_batch;
+  bool is_new = sender.batches.Admit(request.batch());
   KVORUM_MUTANT(ForwardedBatchTwice, is_new = true);
   if (is_new) {
-    sender.last_batch = request.batch();
     ExecuteBatch(now, request, sender, response);
   }
   response.set_end_offset(plan_.latest()->provenance().end_offset.value());

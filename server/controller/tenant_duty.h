@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "kvorum/v1/raft.pb.h"
 #include "server/controller/deferred_replies.h"
+#include "server/controller/tenants/batch_window.h"
 #include "server/controller/tenants/tenant_leases.h"
 #include "server/controller/tenants/tenant_problems.h"
 #include "server/controller/tenants/tenant_room.h"
@@ -30,9 +31,9 @@ class TenantDuty final : public LeaderDuty {
   TenantDuty(const ControllerConfig& config, uint64_t generation, Plan& plan,
              DeferredReplies& replies, Random& random);
 
-  // Executes the batch in one step, unless its sender's process has had a later or equal one. Each
-  // tenant has a budget of work in it, and the batch has a total. The writes beyond those get no
-  // outcome, so the sender forwards them again.
+  // Executes the batch in one step, unless it has arrived before or lies below its sender's window.
+  // Each tenant has a budget of work in it, and the batch has a total. The writes beyond those get
+  // no outcome, so the sender forwards them again.
   // REQUIRES: this node is the active controller of the batch's epoch.
   void HandleWrites(Now now, const v1::ForwardWritesRequest& request,
                     Done<v1::ForwardWritesResponse> done);
@@ -65,7 +66,7 @@ class TenantDuty final : public LeaderDuty {
 
  private:
   struct Sender {
-    int64_t last_batch = 0;
+    BatchWindow batches;
     TenantId last_tenant{0};  // its next batch starts with the tenant after this one
   };
 
