@@ -242,7 +242,8 @@ std::string ToText(const SimOptions& options) {
       "filter_linger_ms={} election_ms={} fetch_timeout_ms={} "
       "fetch_wait_ms={} request_ms={} fetch_bytes={} recent_bytes={} apply_bytes={} "
       "inflight_bytes={} tail_bytes={} message_bytes={} turn_us={} turn_events={} drift_ppm={} "
-      "net_us={}..{} drop={} duplicate={} misroute={} damage={} stale={} disk_us={}..{} reads_x={} "
+      "net_us={}..{} net_us_per_kib={} "
+      "drop={} duplicate={} misroute={} damage={} stale={} disk_us={}..{} reads_x={} "
       "think_ms={} nemesis_ms={} "
       "large={} liveness={} reencode={} snapshot_bytes={} snapshot_ms={} retention_bytes={} "
       "retention_ms={} kept={} chunk_bytes={} quorum_change_ms={} hesitant={} features={} waits={} "
@@ -255,10 +256,11 @@ std::string ToText(const SimOptions& options) {
       options.recent_batches_max_bytes, options.apply_max_bytes, options.max_inflight_append_bytes,
       options.tail_max_bytes, options.max_message_bytes, us(options.max_turn_delay),
       options.max_turn_events, options.max_clock_drift_ppm, us(options.network.min_delay),
-      us(options.network.max_delay), options.network.drop_permille,
-      options.network.duplicate_permille, options.network.misroute_permille,
-      options.network.damage_permille, options.network.stale_permille, us(options.disk.min_delay),
-      us(options.disk.max_delay), options.disk.read_slowness, ms(options.workload.mean_think_time),
+      us(options.network.max_delay), us(options.network.delay_per_kib),
+      options.network.drop_permille, options.network.duplicate_permille,
+      options.network.misroute_permille, options.network.damage_permille,
+      options.network.stale_permille, us(options.disk.min_delay), us(options.disk.max_delay),
+      options.disk.read_slowness, ms(options.workload.mean_think_time),
       ms(options.nemesis_interval), options.workload.large_commands,
       static_cast<int>(options.liveness), options.reencode_batches, options.snapshots.max_log_bytes,
       ms(options.snapshots.max_interval), options.snapshots.retention_bytes,

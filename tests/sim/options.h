@@ -22,6 +22,7 @@ inline constexpr int64_t kSimDiskNeeded = 10'000;
 struct NetworkFaults {
   Duration min_delay{};
   Duration max_delay{};
+  Duration delay_per_kib{};  // added between controllers, so small messages overtake large ones
   uint32_t drop_permille = 0;
   uint32_t duplicate_permille = 0;
   uint32_t misroute_permille = 0;  // arrives at another controller than it was meant for

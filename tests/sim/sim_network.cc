@@ -17,9 +17,29 @@ namespace {
 constexpr size_t kMaxKeptMessages = 500;
 constexpr Duration kMaxStaleDelay = std::chrono::seconds(5);
 
+// Raft's requests, and its responses without their batches or chunks, are about this large.
+constexpr size_t kRaftMessageBytes = 100;
+
+size_t SizeOf(const raft::RaftResponse& response) {
+  size_t bytes = kRaftMessageBytes;
+  if (const auto* fetch = std::get_if<raft::FetchResponse>(&response)) {
+    for (const RecordBatch& batch : fetch->batches) {
+      bytes += batch.encoded_size();
+    }
+  } else if (const auto* chunk = std::get_if<raft::FetchSnapshotResponse>(&response)) {
+    bytes += chunk->chunk.size();
+  }
+  return bytes;
+}
+
+template <typename Response>
+size_t SizeOf(const absl::StatusOr<Response>& response) {
+  return response.ok() ? response->ByteSizeLong() : 0;
+}
+
 }  // namespace
 
-void SimNetwork::Carry(NodeId from, NodeId to, Arrival arrival) {
+void SimNetwork::Carry(NodeId from, NodeId to, size_t bytes, Arrival arrival) {
   const NetworkFaults& faults = world_.network_faults;
   if (IsCut(from, to)) {
     if (kept_.size() < kMaxKeptMessages && random_.OneIn(faults.stale_permille, 1000)) {
@@ -31,14 +51,15 @@ void SimNetwork::Carry(NodeId from, NodeId to, Arrival arrival) {
     world_.log.Hit(Mark::kMessageDropped);
     return;
   }
-  world_.queue.After(DrawDelay(from, to), std::move(arrival));
+  const Duration transfer = faults.delay_per_kib * static_cast<int64_t>(bytes) / 1024;
+  world_.queue.After(DrawDelay(from, to) + transfer, std::move(arrival));
 }
 
-void SimNetwork::CarryOrDuplicate(NodeId from, NodeId to, const Arrival& arrival) {
-  Carry(from, to, arrival);
+void SimNetwork::CarryOrDuplicate(NodeId from, NodeId to, size_t bytes, const Arrival& arrival) {
+  Carry(from, to, bytes, arrival);
   if (random_.OneIn(world_.network_faults.duplicate_permille, 1000)) {
     world_.log.Hit(Mark::kMessageDuplicated);
-    Carry(from, to, arrival);
+    Carry(from, to, bytes, arrival);
   }
 }
 
@@ -105,17 +126,17 @@ void SimNetwork::SendRequest(ProcessId from, raft::SendRequest request) {
   waiting_[{from, call->sent_to}] = call->id;
   // Timed by the sender's own clock; the difference does not matter here.
   world_.queue.After(request.timeout, [this, call] { FailOnTimeout(call); });
-  CarryOrDuplicate(from.node, call->to, [this, call] { Deliver(call); });
+  CarryOrDuplicate(from.node, call->to, kRaftMessageBytes, [this, call] { Deliver(call); });
 }
 
-void SimNetwork::CarryOrHold(NodeId from, NodeId to, const Arrival& arrival) {
+void SimNetwork::CarryOrHold(NodeId from, NodeId to, size_t bytes, const Arrival& arrival) {
   const uint32_t permille = world_.network_faults.hold_permille;
   if (permille == 0 || !random_.OneIn(permille, 1000)) {
-    return CarryOrDuplicate(from, to, arrival);
+    return CarryOrDuplicate(from, to, bytes, arrival);
   }
   world_.log.Hit(Mark::kTenantPeerCallHeld);
   world_.queue.After(std::chrono::milliseconds(LogUniform(random_, 20, 6000)),
-                     [=, this] { CarryOrDuplicate(from, to, arrival); });
+                     [=, this] { CarryOrDuplicate(from, to, bytes, arrival); });
 }
 
 template <typename Response>
@@ -136,7 +157,8 @@ void SimNetwork::SendWrites(ProcessId from, NodeId to,
                             const std::shared_ptr<const v1::ForwardWritesRequest>& request,
                             const PeerTransport::WritesDone& done) {
   const auto once = FirstOrTimeout(from, done);
-  CarryOrHold(from.node, to, [=, this] { DeliverWrites(from.node, to, request, once); });
+  CarryOrHold(from.node, to, request->ByteSizeLong(),
+              [=, this] { DeliverWrites(from.node, to, request, once); });
 }
 
 void SimNetwork::DeliverWrites(NodeId from, NodeId to,
@@ -144,10 +166,10 @@ void SimNetwork::DeliverWrites(NodeId from, NodeId to,
                                const PeerTransport::WritesDone& done) {
   SimProcess* receiver = world_.RunningOn(to);
   const auto respond = [=, this](const absl::StatusOr<v1::ForwardWritesResponse>& response) {
-    CarryOrHold(to, from, [done, response] { done(response); });
+    CarryOrHold(to, from, SizeOf(response), [done, response] { done(response); });
   };
   if (IsCut(from, to)) {
-    Carry(from, to, [=, this] { DeliverWrites(from, to, request, done); });
+    Carry(from, to, request->ByteSizeLong(), [=, this] { DeliverWrites(from, to, request, done); });
   } else if (receiver != nullptr) {
     receiver->PostCommand([=, once = receiver->Once<v1::ForwardWritesResponse>(respond)](Now now) {
       receiver->node().HandleForwardWrites(now, *request, once);
@@ -158,7 +180,8 @@ void SimNetwork::DeliverWrites(NodeId from, NodeId to,
 void SimNetwork::SendReadBarrier(ProcessId from, NodeId to, v1::ReadBarrierRequest request,
                                  PeerTransport::BarrierDone done) {
   const auto once = FirstOrTimeout(from, std::move(done));
-  CarryOrHold(from.node, to, [this, from, to, once, request = std::move(request)] {
+  const size_t bytes = request.ByteSizeLong();
+  CarryOrHold(from.node, to, bytes, [this, from, to, once, request = std::move(request)] {
     DeliverBarrier(from.node, to, request, once);
   });
 }
@@ -167,13 +190,13 @@ void SimNetwork::DeliverBarrier(NodeId from, NodeId to, const v1::ReadBarrierReq
                                 const PeerTransport::BarrierDone& done) {
   SimProcess* receiver = world_.RunningOn(to);
   if (IsCut(from, to)) {
-    Carry(from, to, [=, this] { DeliverBarrier(from, to, request, done); });
+    Carry(from, to, request.ByteSizeLong(), [=, this] { DeliverBarrier(from, to, request, done); });
   } else if (receiver != nullptr) {
     const auto respond = [=, this](const absl::StatusOr<v1::ReadBarrierResponse>& response) {
       if (response.ok() && response->has_renewal() && response->renewal().code() == 0) {
         world_.locks->OnRenewedForFollower(*receiver, request.renewal().session_id());
       }
-      CarryOrHold(to, from, [done, response] { done(response); });
+      CarryOrHold(to, from, SizeOf(response), [done, response] { done(response); });
     };
     receiver->Post([=](Now now) { receiver->node().HandleReadBarrier(now, request, respond); });
   }
@@ -182,7 +205,7 @@ void SimNetwork::DeliverBarrier(NodeId from, NodeId to, const v1::ReadBarrierReq
 void SimNetwork::Deliver(const CallPtr& call) {
   world_.log.MixNow();
   if (IsCut(call->from.node, call->to)) {
-    Carry(call->from.node, call->to, [this, call] { Deliver(call); });
+    Carry(call->from.node, call->to, kRaftMessageBytes, [this, call] { Deliver(call); });
     return;
   }
   const NodeId at = MaybeMisroute(call->to);
@@ -221,7 +244,7 @@ void SimNetwork::Respond(SimProcess& process, const CallPtr& call, raft::RaftRes
   world_.checks->OnResponseSent(process, call->request, response);
   MaybeDamage(response);
   const auto shared = std::make_shared<const raft::RaftResponse>(std::move(response));
-  CarryOrDuplicate(process.id().node, call->from.node,
+  CarryOrDuplicate(process.id().node, call->from.node, SizeOf(*shared),
                    [this, call, shared] { DeliverResponse(call, *shared); });
 }
 

@@ -56,11 +56,11 @@ class SimNetwork {
   using Arrival = std::function<void()>;
 
   // Brings a message over: late, never, or long after the link was mended.
-  void Carry(NodeId from, NodeId to, Arrival arrival);
+  void Carry(NodeId from, NodeId to, size_t bytes, Arrival arrival);
   // Like Carry, but sometimes brings the message twice.
-  void CarryOrDuplicate(NodeId from, NodeId to, const Arrival& arrival);
+  void CarryOrDuplicate(NodeId from, NodeId to, size_t bytes, const Arrival& arrival);
   // Like CarryOrDuplicate, but sometimes holds the message back first, so that others overtake it.
-  void CarryOrHold(NodeId from, NodeId to, const Arrival& arrival);
+  void CarryOrHold(NodeId from, NodeId to, size_t bytes, const Arrival& arrival);
   // Returns a callback that passes only its first result on, which is a timeout after a second.
   template <typename Response>
   std::function<void(absl::StatusOr<Response>)> FirstOrTimeout(

@@ -40,6 +40,9 @@ SimOptions DrawGeneration(const SimOptions& run, uint64_t generation, int64_t ge
     options.snapshots.chunk_bytes = 16 << 10;
   }
   options.memory_capacity = random.OneIn(1, 8) ? LogUniform(random, 10'000, 200'000) : 0;
+  if (random.OneIn(1, 2)) {
+    options.network.delay_per_kib = std::chrono::microseconds(LogUniform(random, 400, 100'000));
+  }
   return options;
 }
 
