@@ -102,6 +102,10 @@ class ActiveController {
                      Done<CommandReply> done);
   void HandleBrokerReport(Now now, const BrokerReport& report, const RequestContext& context,
                           Done<BrokerReportReply> done);
+  // Keeps a session from ending while its renewal waits for the confirmation of the leadership.
+  void ExtendSession(Now now, const v1::RenewSessionRequest& request, const CallerPtr& caller) {
+    sessions_.Extend(now, request, caller);
+  }
   // Appends nothing. Also REQUIRES: the leadership was confirmed after the request arrived.
   void HandleRenewSession(Now now, const v1::RenewSessionRequest& request,
                           const RequestContext& context, Done<v1::RenewSessionResponse> done);

@@ -63,13 +63,21 @@ void ClientSessions::GiveWholeTime(TimePoint now, const v1::SessionRecord& sessi
   expiries_.Set(session.session_id(), now + std::chrono::milliseconds(session.ttl_ms()));
 }
 
-absl::Status ClientSessions::Renew(Now now, const v1::RenewSessionRequest& request,
-                                   const CallerPtr& caller) {
+void ClientSessions::Extend(Now now, const v1::RenewSessionRequest& request,
+                            const CallerPtr& caller) {
+  AccessPolicy unobserved = ports_.config.access;
+  unobserved.observer = nullptr;
+  RenewUnder(unobserved, now, request, caller).IgnoreError();
+}
+
+absl::Status ClientSessions::RenewUnder(const AccessPolicy& access, Now now,
+                                        const v1::RenewSessionRequest& request,
+                                        const CallerPtr& caller) {
   const auto found = FindLiveSession(ports_.make_context(now), request.session_id());
   // A blocked caller also learns that its session has ended, so that it stops using its locks.
   if (caller == nullptr || GetErrorReason(found.status()) != ErrorReason::SESSION_EXPIRED) {
     KVORUM_RETURN_IF_ERROR(
-        Authorize(ports_.config.access, AuthorizationContext(image()), caller, request).status);
+        Authorize(access, AuthorizationContext(image()), caller, request).status);
   }
   KVORUM_ASSIGN_OR_RETURN(const v1::SessionRecord* session, found);
   KVORUM_MUTANT(RenewalForgotten, return absl::OkStatus());

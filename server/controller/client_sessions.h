@@ -48,8 +48,12 @@ class ClientSessions final : public LeaderDuty {
   void Start(TimePoint now) override;
   void Stop() override;
 
+  // Gives the session its full time if the caller may renew it, and reports no denial.
+  void Extend(Now now, const v1::RenewSessionRequest& request, const CallerPtr& caller);
   // REQUIRES: the leadership was confirmed after the request arrived.
-  absl::Status Renew(Now now, const v1::RenewSessionRequest& request, const CallerPtr& caller);
+  absl::Status Renew(Now now, const v1::RenewSessionRequest& request, const CallerPtr& caller) {
+    return RenewUnder(ports_.config.access, now, request, caller);
+  }
   // REQUIRES: `context` has a deadline.
   void Acquire(Now now, const v1::AcquireLockRequest& request, const RequestContext& context,
                Done<v1::AcquireLockResponse> done);
@@ -83,6 +87,8 @@ class ClientSessions final : public LeaderDuty {
     Cancellation::Watch watch{};
   };
 
+  absl::Status RenewUnder(const AccessPolicy& access, Now now,
+                          const v1::RenewSessionRequest& request, const CallerPtr& caller);
   // Tracks the sessions that `records` open and end. Called before they are appended.
   void TrackSessions(TimePoint now, const std::vector<v1::MetadataRecord>& records);
   // Re-evaluates the waiting calls that ended sessions affect, one for each lock. Also schedules

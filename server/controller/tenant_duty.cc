@@ -168,6 +168,11 @@ int64_t TenantDuty::ExecuteWrite(Now now, int index, Execution& execution) {
   return kWorkOfWrite + decision.work;
 }
 
+void TenantDuty::ExtendLeases(Now now, const v1::ReadBarrierRequest& request) {
+  v1::ReadBarrierResponse unconfirmed;
+  leases_.Answer(now.now, request, unconfirmed);
+}
+
 void TenantDuty::HandleLeases(Now now, const v1::ReadBarrierRequest& request,
                               v1::ReadBarrierResponse response,
                               Done<v1::ReadBarrierResponse> done) {

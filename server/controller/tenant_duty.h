@@ -37,6 +37,9 @@ class TenantDuty final : public LeaderDuty {
   // REQUIRES: this node is the active controller of the batch's epoch.
   void HandleWrites(Now now, const v1::ForwardWritesRequest& request,
                     Done<v1::ForwardWritesResponse> done);
+  // Extends the leases that `request` may renew. Call it on arrival, so that they do not end while
+  // the leadership is being confirmed.
+  void ExtendLeases(Now now, const v1::ReadBarrierRequest& request);
   // Adds the answers to `response`. REQUIRES: the leadership was confirmed after `request` arrived.
   void HandleLeases(Now now, const v1::ReadBarrierRequest& request,
                     v1::ReadBarrierResponse response, Done<v1::ReadBarrierResponse> done);

@@ -9,6 +9,19 @@
 #include "server/commands/common/item_status.h"
 
 namespace kvorum {
+namespace {
+
+// Returns null if the follower did not know the caller.
+CallerPtr CallerOf(const v1::ReadBarrierRequest::Renewal& renewal) {
+  if (renewal.principal().empty()) {
+    return nullptr;
+  }
+  return std::make_shared<const Caller>(Caller{.principal = renewal.principal(),
+                                               .address = renewal.address(),
+                                               .principal_alias = renewal.principal_alias()});
+}
+
+}  // namespace
 
 void SessionRenewals::Renew(Now now, const v1::RenewSessionRequest& request,
                             const RequestContext& context, Done done) {
@@ -16,6 +29,7 @@ void SessionRenewals::Renew(Now now, const v1::RenewSessionRequest& request,
     return;
   }
   KVORUM_MUTANT(RenewalUnconfirmed, return RenewConfirmed(now, request, context, done));
+  ExtendOnArrival(now, request, context.caller);
   // A leader that was frozen must not renew a session that its successor has ended.
   ports_.read_offsets.ConfirmLeadership(
       now, [this, request, context, done = std::move(done)](Now confirmed,
@@ -26,6 +40,15 @@ void SessionRenewals::Renew(Now now, const v1::RenewSessionRequest& request,
           done(leads.status());
         }
       });
+}
+
+// The round can take as long as a follower's sync. More time is safe even on a deposed leader.
+void SessionRenewals::ExtendOnArrival(Now now, const v1::RenewSessionRequest& request,
+                                      const CallerPtr& caller) {
+  KVORUM_MUTANT(RenewalAwaitsRound, return);
+  if (ports_.controller.IsActiveIn(ports_.core.epoch())) {
+    ports_.controller.ExtendSession(now, request, caller);
+  }
 }
 
 // A renewal appends nothing, so a controller that accepts no writes answers it too.
@@ -40,24 +63,23 @@ void SessionRenewals::RenewConfirmed(Now now, const v1::RenewSessionRequest& req
 
 void SessionRenewals::AnswerBarrier(Now now, const v1::ReadBarrierRequest& request,
                                     BarrierDone done) {
+  v1::RenewSessionRequest renew;
+  renew.set_session_id(request.renewal().session_id());
+  const CallerPtr caller = CallerOf(request.renewal());
+  if (request.has_renewal() && ports_.read_offsets.IsForThisReplica(request.header())) {
+    ExtendOnArrival(now, renew, caller);
+  }
   // The barrier checks the sender's cluster and confirms the leadership.
   ports_.read_offsets.AnswerBarrier(
       now, request,
-      [this, has_renewal = request.has_renewal(), renewal = request.renewal(),
+      [this, has_renewal = request.has_renewal(), renew = std::move(renew), caller,
        done = std::move(done)](Now confirmed, v1::ReadBarrierResponse response) {
         if (!has_renewal || response.header().error() != v1::RAFT_ERROR_NONE) {
           done(std::move(response));
           return;
         }
-        v1::RenewSessionRequest renew;
-        renew.set_session_id(renewal.session_id());
         RequestContext context;
-        if (!renewal.principal().empty()) {
-          context.caller =
-              std::make_shared<const Caller>(Caller{.principal = renewal.principal(),
-                                                    .address = renewal.address(),
-                                                    .principal_alias = renewal.principal_alias()});
-        }
+        context.caller = caller;
         RenewConfirmed(confirmed, renew, context,
                        [answer = std::move(response), done](const auto& renewed) mutable {
                          *answer.mutable_renewal() = ToItemStatus(renewed.status());

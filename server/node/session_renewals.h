@@ -16,9 +16,9 @@
 
 namespace kvorum {
 
-// Renews sessions. Only a leader whose leadership is confirmed renews (metadata rule
-// K2). A follower forwards a session's renewal, so that a client keeps its session while it is cut
-// off from the leader alone. Owned by ClientRequests; loop thread only.
+// Renews sessions. The leader extends a session on arrival, and answers once its leadership is
+// confirmed (metadata rule K2). A follower forwards a session's renewal, so that a client keeps its
+// session while it is cut off from the leader alone. Owned by ClientRequests; loop thread only.
 class SessionRenewals {
  public:
   using Done = std::function<void(absl::StatusOr<v1::RenewSessionResponse>)>;
@@ -44,6 +44,7 @@ class SessionRenewals {
   void Stop();
 
  private:
+  void ExtendOnArrival(Now now, const v1::RenewSessionRequest& request, const CallerPtr& caller);
   // REQUIRES: the leadership was confirmed after the request arrived.
   void RenewConfirmed(Now now, const v1::RenewSessionRequest& request,
                       const RequestContext& context, Done done);

@@ -25,6 +25,7 @@ void TenantLeaseQueries::AskLeader(Now now, v1::ReadBarrierRequest request, cons
     return;
   }
   KVORUM_MUTANT(TenantRenewalUnconfirmed, return AnswerLeases(now, request, {}, done));
+  ExtendOnArrival(now, request);
   ports_.read_offsets.ConfirmLeadership(
       now, [this, request = std::move(request), done](Now confirmed, const auto& committed_end) {
         if (!committed_end.ok()) {
@@ -35,6 +36,14 @@ void TenantLeaseQueries::AskLeader(Now now, v1::ReadBarrierRequest request, cons
         response.set_read_offset(committed_end->value());
         AnswerLeases(confirmed, request, std::move(response), done);
       });
+}
+
+// The round can take as long as a follower's sync. More time is safe even on a deposed leader.
+void TenantLeaseQueries::ExtendOnArrival(Now now, const v1::ReadBarrierRequest& request) {
+  KVORUM_MUTANT(TenantRenewalAwaitsRound, return);
+  if (ports_.controller.IsActiveIn(ports_.core.epoch())) {
+    ports_.controller.tenants().ExtendLeases(now, request);
+  }
 }
 
 void TenantLeaseQueries::AnswerLeases(Now now, const v1::ReadBarrierRequest& request,
@@ -49,6 +58,9 @@ void TenantLeaseQueries::AnswerLeases(Now now, const v1::ReadBarrierRequest& req
 
 void TenantLeaseQueries::AnswerBarrier(Now now, const v1::ReadBarrierRequest& request,
                                        const Done& done) {
+  if (ports_.read_offsets.IsForThisReplica(request.header())) {
+    ExtendOnArrival(now, request);
+  }
   ports_.read_offsets.AnswerBarrier(
       now, request, [this, request, done](Now confirmed, v1::ReadBarrierResponse response) {
         AnswerLeases(confirmed, request, std::move(response), done);

@@ -32,6 +32,7 @@ class TenantLeaseQueries {
   void AnswerBarrier(Now now, const v1::ReadBarrierRequest& request, const Done& done);
 
  private:
+  void ExtendOnArrival(Now now, const v1::ReadBarrierRequest& request);
   // REQUIRES: the leadership was confirmed after the request arrived.
   void AnswerLeases(Now now, const v1::ReadBarrierRequest& request,
                     v1::ReadBarrierResponse response, const Done& done);
