@@ -8,11 +8,26 @@
 namespace kvorum::etcd {
 
 void BarrierRounds::Flush() {
+  if (rounds_.empty()) {
+    StartRound();
+  }
+  if (kind_ == BarrierKind::kLeases && !unsent_.empty() &&
+      !std::exchange(is_round_scheduled_, true)) {
+    host_.RunAfter(kMaxLeaseWait, [this] {
+      is_round_scheduled_ = false;
+      StartRound();
+      Flush();
+    });
+  }
+}
+
+void BarrierRounds::StartRound() {
   constexpr int kMaxLeasesPerRound = 5'000;
-  if (is_busy_ || unsent_.empty()) {
+  if (is_paused_ || unsent_.empty()) {
     return;
   }
   v1::ReadBarrierRequest barrier;
+  std::vector<Request> requests;
   for (; !unsent_.empty() && barrier.leases_size() < kMaxLeasesPerRound; unsent_.pop_front()) {
     Request& request = unsent_.front();
     if (request.is_cancelled->is_set()) {
@@ -21,39 +36,66 @@ void BarrierRounds::Flush() {
     if (request.lease.has_value()) {
       *barrier.add_leases() = *request.lease;
     }
-    in_flight_.push_back(std::move(request));
+    requests.push_back(std::move(request));
   }
-  if (!in_flight_.empty()) {
-    is_busy_ = true;
-    backend_.SendBarrier(kind_, std::move(barrier));
+  if (!requests.empty()) {
+    rounds_.emplace(++last_round_, Round{.requests = std::move(requests)});
+    backend_.SendBarrier({kind_, last_round_}, std::move(barrier));
   }
 }
 
-bool BarrierRounds::OnFinished(const absl::StatusOr<v1::ReadBarrierResponse>& response,
-                               Offset applied) {
-  std::vector<Request> requests = std::exchange(in_flight_, {});
-  if (!response.ok() || (kind_ == BarrierKind::kLeases &&
-                         std::cmp_not_equal(response->leases_size(), requests.size()))) {
+void BarrierRounds::OnFinished(const BarrierFinished& finished, Offset applied) {
+  const auto round = rounds_.find(finished.id.round);
+  if (round == rounds_.end()) {
+    return;  // an earlier round has failed
+  }
+  if (!finished.response.ok() ||
+      (kind_ == BarrierKind::kLeases &&
+       std::cmp_not_equal(finished.response->leases_size(), round->second.requests.size()))) {
+    return RetryFrom(finished.id.round);
+  }
+  round->second.response = *finished.response;
+  while (!rounds_.empty()) {
+    Round& first = rounds_.begin()->second;
+    if (!first.response.has_value()) {
+      return;
+    }
+    Answer(std::move(first.requests), *first.response, applied);
+    rounds_.erase(rounds_.begin());
+  }
+}
+
+void BarrierRounds::RetryFrom(uint64_t failed) {
+  while (!rounds_.empty() && rounds_.rbegin()->first >= failed) {
+    std::vector<Request>& requests = rounds_.rbegin()->second.requests;
     unsent_.insert(unsent_.begin(), std::make_move_iterator(requests.begin()),
                    std::make_move_iterator(requests.end()));
-    return false;
+    rounds_.erase(std::prev(rounds_.end()));
   }
-  is_busy_ = false;
+  if (!std::exchange(is_paused_, true)) {
+    host_.RunAfter(kRetryPause, [this] {
+      is_paused_ = false;
+      Flush();
+    });
+  }
+}
+
+void BarrierRounds::Answer(std::vector<Request> requests, const v1::ReadBarrierResponse& response,
+                           Offset applied) {
   KVORUM_MUTANT(ReadJoinsEarlierRound,
                 for (; kind_ == BarrierKind::kRead && !unsent_.empty(); unsent_.pop_front())
                     requests.push_back(std::move(unsent_.front())));
-  const Offset offset(response->read_offset());
+  const Offset offset(response.read_offset());
   for (int i = 0; std::cmp_less(i, requests.size()); ++i) {
     Request& request = requests[i];
     const v1::LeaseAnswer& answer =
-        request.lease.has_value() ? response->leases(i) : v1::LeaseAnswer::default_instance();
+        request.lease.has_value() ? response.leases(i) : v1::LeaseAnswer::default_instance();
     if (request.waits_for_image && offset > applied) {
       unapplied_.push_back({offset, std::move(request), answer});
     } else if (!request.is_cancelled->is_set()) {
       request.done(answer);
     }
   }
-  return true;
 }
 
 void BarrierRounds::OnApplied(Offset applied) {

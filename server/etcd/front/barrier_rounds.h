@@ -1,22 +1,26 @@
 #pragma once
 
+#include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
 
-#include "absl/status/statusor.h"
 #include "server/etcd/front/ports.h"
 
 namespace kvorum::etcd {
 
 // Shares one call to the leader among all reads, or all lease queries, that arrived before it was
-// sent. One call is in flight. After a failure its requests wait for the next one, so an election
-// fails none. They are answered in order.
+// sent. Later requests wait for its end, so that they share the next call. Lease queries wait only
+// briefly, because the leader must see a renewal in time even while it cannot answer. The requests
+// of a failed call are sent again, so an election fails none. They are answered in order. Owned by
+// Context; etcd loop only.
 class BarrierRounds {
  public:
   static constexpr Duration kRetryPause = std::chrono::milliseconds(10);
+  static constexpr Duration kMaxLeaseWait = std::chrono::milliseconds(50);
 
   struct Request {
     std::shared_ptr<const OneWayFlag> is_cancelled;
@@ -25,29 +29,41 @@ class BarrierRounds {
     std::function<void(const v1::LeaseAnswer&)> done;
   };
 
-  BarrierRounds(BarrierKind kind, Backend& backend) : kind_(kind), backend_(backend) {}
+  BarrierRounds(BarrierKind kind, Backend& backend, Host& host)
+      : kind_(kind), backend_(backend), host_(host) {}
 
   void Add(Request request) { unsent_.push_back(std::move(request)); }
-  // Starts a round, unless one is in flight or no request waits.
+  // Starts a round for the waiting requests if none is in flight, or else schedules one for leases.
   void Flush();
-  // Returns false if the round has failed. No other starts until Resume is called.
-  bool OnFinished(const absl::StatusOr<v1::ReadBarrierResponse>& response, Offset applied);
-  void Resume() { is_busy_ = false; }
+  void OnFinished(const BarrierFinished& finished, Offset applied);
   void OnApplied(Offset applied);
 
  private:
+  struct Round {
+    std::vector<Request> requests;
+    std::optional<v1::ReadBarrierResponse> response = std::nullopt;  // waits for an earlier round
+  };
   struct Answered {
     Offset offset;
     Request request;
     v1::LeaseAnswer answer;
   };
 
+  void StartRound();
+  // Returns the requests of this round and of all later ones to the queue, which keeps their order.
+  void RetryFrom(uint64_t failed);
+  void Answer(std::vector<Request> requests, const v1::ReadBarrierResponse& response,
+              Offset applied);
+
   const BarrierKind kind_;
   Backend& backend_;
+  Host& host_;
   std::deque<Request> unsent_;
-  std::vector<Request> in_flight_;
+  std::map<uint64_t, Round> rounds_;  // that have been sent, by number
   std::deque<Answered> unapplied_;
-  bool is_busy_ = false;
+  uint64_t last_round_ = 0;
+  bool is_paused_ = false;  // after a failure
+  bool is_round_scheduled_ = false;
 };
 
 }  // namespace kvorum::etcd

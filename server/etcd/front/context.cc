@@ -21,8 +21,8 @@ Context::Context(FrontConfig config, Backend& backend, Host& loop, Random genera
                       member.config.budgets),
       scheduler(member.config.slice),
       writes(backend),
-      reads(BarrierKind::kRead, backend),
-      leases(BarrierKind::kLeases, backend) {}
+      reads(BarrierKind::kRead, backend, loop),
+      leases(BarrierKind::kLeases, backend, loop) {}
 
 void Context::RequestTurnEnd() {
   if (!std::exchange(is_turn_end_posted_, true)) {

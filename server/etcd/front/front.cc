@@ -187,13 +187,8 @@ void Front::OnFacts(std::vector<Fact> facts) {
 
 void Front::OnBarrier(const BarrierFinished& finished) {
   Context& context = *context_;
-  BarrierRounds& rounds = finished.kind == BarrierKind::kRead ? context.reads : context.leases;
-  if (!rounds.OnFinished(finished.response, context.member.view.provenance.end_offset)) {
-    context.host.RunAfter(BarrierRounds::kRetryPause, [&rounds] {
-      rounds.Resume();
-      rounds.Flush();
-    });
-  }
+  BarrierRounds& rounds = finished.id.kind == BarrierKind::kRead ? context.reads : context.leases;
+  rounds.OnFinished(finished, context.member.view.provenance.end_offset);
 }
 
 void Front::Tick() {

@@ -68,8 +68,13 @@ struct WriteFinished {
 
 enum class BarrierKind { kRead, kLeases };
 
-struct BarrierFinished {
+struct BarrierId {
   BarrierKind kind = BarrierKind::kRead;
+  uint64_t round = 0;
+};
+
+struct BarrierFinished {
+  BarrierId id;
   absl::StatusOr<v1::ReadBarrierResponse> response;
 };
 
@@ -93,7 +98,7 @@ class Backend {
   virtual ~Backend() = default;
   virtual void Write(std::vector<OutgoingWrite> writes) = 0;
   // Asks the leader for the offset that a read must reflect, and for the leases in `request`.
-  virtual void SendBarrier(BarrierKind kind, v1::ReadBarrierRequest request) = 0;
+  virtual void SendBarrier(BarrierId id, v1::ReadBarrierRequest request) = 0;
 };
 
 // The loop that the front runs on. No function calls the front before it returns.

@@ -167,10 +167,10 @@ class EtcdListener::Loop final : public CommitListener, private Backend, private
            /*may_borrow=*/weight <= kMaxWeightOnLoop);
   }
 
-  void SendBarrier(BarrierKind kind, v1::ReadBarrierRequest request) override {
-    OnNode([this, kind, request = std::move(request)](Node& node, Now now) mutable {
-      node.tenant_leases().AskLeader(now, std::move(request), [this, kind](auto response) {
-        facts_.emplace_back(BarrierFinished{kind, std::move(response)});
+  void SendBarrier(BarrierId id, v1::ReadBarrierRequest request) override {
+    OnNode([this, id, request = std::move(request)](Node& node, Now now) mutable {
+      node.tenant_leases().AskLeader(now, std::move(request), [this, id](auto response) {
+        facts_.emplace_back(BarrierFinished{id, std::move(response)});
       });
     });
   }

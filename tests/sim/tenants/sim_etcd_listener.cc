@@ -106,10 +106,10 @@ void SimEtcdListener::Write(std::vector<etcd::OutgoingWrite> writes) {
   OnNode([this, forwarded](Now now) { process_.node().forwarder().Submit(now, forwarded); });
 }
 
-void SimEtcdListener::SendBarrier(etcd::BarrierKind kind, v1::ReadBarrierRequest request) {
-  OnNode([this, kind, request = std::move(request)](Now now) {
-    process_.node().tenant_leases().AskLeader(now, request, [this, kind](auto response) {
-      facts_.emplace_back(etcd::BarrierFinished{kind, std::move(response)});
+void SimEtcdListener::SendBarrier(etcd::BarrierId id, v1::ReadBarrierRequest request) {
+  OnNode([this, id, request = std::move(request)](Now now) {
+    process_.node().tenant_leases().AskLeader(now, request, [this, id](auto response) {
+      facts_.emplace_back(etcd::BarrierFinished{id, std::move(response)});
     });
   });
 }

@@ -59,7 +59,7 @@ class SimEtcdListener final : public CommitFeed, public etcd::Host, private etcd
  private:
   // Backend.
   void Write(std::vector<etcd::OutgoingWrite> writes) override;
-  void SendBarrier(etcd::BarrierKind kind, v1::ReadBarrierRequest request) override;
+  void SendBarrier(etcd::BarrierId id, v1::ReadBarrierRequest request) override;
 
   void OnNode(std::function<void(Now)> task);
   void DeliverFacts();
