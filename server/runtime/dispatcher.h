@@ -144,7 +144,9 @@ absl::StatusOr<Admission> Admit(NodeRunner& runner, const Kind& kind,
   const auto inspect = [&admission]<typename Message>(const Message& message) {
     admission.changes_nothing = admission.pool == RequestPool::kReads || IsDryRun(message);
     if constexpr (IsBrokerCommand<Message>) {
-      admission.lane = Lane::kBroker;
+      // A lease would end while its renewal waited for the disk.
+      admission.lane =
+          std::is_same_v<Message, v1::ClaimPartitionsRequest> ? Lane::kControl : Lane::kBroker;
       admission.pool = RequestPool::kBrokers;
     } else if (WaitsForBrokers(message)) {
       admission.pool = RequestPool::kWaits;

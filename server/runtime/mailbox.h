@@ -18,7 +18,7 @@ using Task = absl::AnyInvocable<void(Now)>;
 // (KAFKA-15019). In each of the other lanes, owners are served fairly.
 enum class Lane {
   kUrgent,
-  kControl,  // session renewals and quorum operations, which never wait for the disk
+  kControl,  // renewals and quorum operations, which never wait for the disk
   kBroker,   // writes that brokers send about themselves
   kClient,
 };

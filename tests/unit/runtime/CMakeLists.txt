@@ -1,1 +1,1 @@
-kvorum_test(runtime_test LABEL unit DEPS kvorum_runtime)
+kvorum_test(runtime_test LABEL unit DEPS kvorum_runtime kvorum_storage_memory)
