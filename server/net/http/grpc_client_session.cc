@@ -21,7 +21,8 @@ class Http2ClientSession final : public GrpcClientSession {
  public:
   explicit Http2ClientSession(Options options) : options_(std::move(options)) {
     static const nghttp2_session_callbacks* const callbacks = NewCallbacks();
-    KVORUM_CHECK(nghttp2_session_client_new(&h2_, callbacks, this) == 0,
+    static const nghttp2_option* const library_options = NewCommonOptions();
+    KVORUM_CHECK(nghttp2_session_client_new2(&h2_, callbacks, this, library_options) == 0,
                  "nghttp2 is out of memory");
     // The size of a message limits the memory, so flow control need not slow down a distant peer.
     constexpr int32_t kWindowBytes = 64 << 20;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <dlfcn.h>
 #include <nghttp2/nghttp2.h>
 
 #include <cstddef>
@@ -7,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "server/base/check.h"
 #include "server/net/http/limits.h"
 
 // Adapts nghttp2's C interface for the server's and the client's sessions.
@@ -24,6 +26,18 @@ inline nghttp2_nv FieldOf(std::string_view name, std::string_view value) {
     return reinterpret_cast<uint8_t*>(const_cast<char*>(text.data()));
   };
   return {bytes(name), bytes(value), name.size(), value.size(), NGHTTP2_NV_FLAG_NONE};
+}
+
+// Returns the options that both sides start from. From 1.71, nghttp2 ends a connection that reads
+// while 5,000 frames are queued, which one turn's responses can exceed. The sessions have their own
+// limits. The function is looked up at run time, because the library can be newer than its headers.
+inline nghttp2_option* NewCommonOptions() {
+  nghttp2_option* options = nullptr;
+  KVORUM_CHECK(nghttp2_option_new(&options) == 0, "nghttp2 is out of memory");
+  if (void* set_limit = ::dlsym(RTLD_DEFAULT, "nghttp2_option_set_max_outbound_queue_size")) {
+    reinterpret_cast<void (*)(nghttp2_option*, size_t)>(set_limit)(options, SIZE_MAX);
+  }
+  return options;
 }
 
 // Turns a member function into a callback of nghttp2, whose last argument is the object.

@@ -131,8 +131,7 @@ class Http2Session final : public Session {
  private:
   static const nghttp2_option* NewOptions() {
     constexpr uint64_t kNoLimit = 1'000'000'000;
-    nghttp2_option* options = nullptr;
-    KVORUM_CHECK(nghttp2_option_new(&options) == 0, "nghttp2 is out of memory");
+    nghttp2_option* options = NewCommonOptions();
     nghttp2_option_set_no_auto_window_update(options, 1);
     nghttp2_option_set_no_closed_streams(options, 1);
     nghttp2_option_set_no_auto_ping_ack(options, 1);
