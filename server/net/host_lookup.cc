@@ -22,14 +22,26 @@ SocketAddress CopyOf(const void* address, size_t size) {
   return out;
 }
 
-bool IsSameAddress(const SocketAddress& left, const SocketAddress& right) {
-  return left.size == right.size && std::memcmp(&left.storage, &right.storage, left.size) == 0;
-}
-
 }  // namespace
 
+bool SocketAddress::operator==(const SocketAddress& other) const {
+  return size == other.size && std::memcmp(&storage, &other.storage, size) == 0;
+}
+
+SocketAddresses AlternateFamilies(SocketAddresses addresses) {
+  for (auto at = addresses.begin(); at != addresses.end(); ++at) {
+    const auto other = std::find_if(at, addresses.end(), [&](const SocketAddress& address) {
+      return address.storage.ss_family != at->storage.ss_family;
+    });
+    if (other != addresses.end()) {
+      std::rotate(at + 1, other, other + 1);
+    }
+  }
+  return addresses;
+}
+
 bool AreSame(const SocketAddresses& left, const SocketAddresses& right) {
-  return std::is_permutation(left.begin(), left.end(), right.begin(), right.end(), IsSameAddress);
+  return std::ranges::is_permutation(left, right);
 }
 
 std::optional<SocketAddress> ParseNumeric(const std::string& host, uint16_t port) {
@@ -61,7 +73,7 @@ SocketAddresses ResolveHost(const std::string& host, uint16_t port) {
   for (const addrinfo* entry = list; entry != nullptr; entry = entry->ai_next) {
     found.push_back(CopyOf(entry->ai_addr, entry->ai_addrlen));
   }
-  return found;
+  return AlternateFamilies(std::move(found));
 }
 
 struct HostLookup::State {

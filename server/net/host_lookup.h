@@ -2,6 +2,7 @@
 
 #include <sys/socket.h>
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -20,8 +21,17 @@ struct SocketAddress {
   socklen_t size = 0;
 
   const sockaddr* get() const { return reinterpret_cast<const sockaddr*>(&storage); }
+  bool operator==(const SocketAddress& other) const;
 };
 using SocketAddresses = std::vector<SocketAddress>;  // of one host, in the order to try them
+
+// A client tries a host's next address if the previous one has not answered for this long, and uses
+// the first that answers (RFC 8305, gRFC A61).
+inline constexpr Duration kNextAddressDelay = std::chrono::milliseconds(250);
+
+// Reorders `addresses` so that IPv6 and IPv4 alternate, because a network that drops one family
+// must delay a connection only once (RFC 8305, section 4).
+SocketAddresses AlternateFamilies(SocketAddresses addresses);
 
 // Compares the lists ignoring order, because name servers shuffle their answers.
 bool AreSame(const SocketAddresses& left, const SocketAddresses& right);

@@ -19,14 +19,23 @@ class GrpcClient::Impl : public std::enable_shared_from_this<Impl> {
  public:
   struct Channel;
 
+  // The attempts to connect to a server, until one of them is chosen.
+  struct Race {
+    SocketAddresses untried = {};
+    std::vector<std::shared_ptr<Channel>> attempts = {};
+    TimePoint next_attempt = {};
+  };
+
   struct Target {
     std::string host;
     uint16_t port = 0;
-    SocketAddresses addresses = {};  // the last ones found
+    SocketAddresses addresses = {};  // the last ones found, in the order to try them
     TimePoint called_at = {};
     TimePoint looked_up_at = TimePoint::min();
     bool is_looking_up = false;
-    std::shared_ptr<Channel> channel = nullptr;  // for new calls
+    Race race = {};
+    std::shared_ptr<Channel> channel = nullptr;  // for new calls; null during a race
+    std::string rejection = {};                  // of an attempt that was accepted in the last race
     Duration pause = {};
     TimePoint paused_until = {};
     std::string problem = {};  // that has caused the pause
@@ -35,6 +44,7 @@ class GrpcClient::Impl : public std::enable_shared_from_this<Impl> {
   // One connection. It outlives its use for new calls while older calls are open.
   struct Channel {
     std::weak_ptr<Target> target;
+    SocketAddress address;
     Link* link = nullptr;                  // null after its end
     GrpcClientSession* session = nullptr;  // null until it is connected, and after its end
     std::shared_ptr<const std::string> certificate = nullptr;
@@ -114,6 +124,7 @@ class GrpcClient::Impl : public std::enable_shared_from_this<Impl> {
 
   // Calls that have started on the connection fail. Those that wait get a new one.
   static void Disconnect(Target& target, std::string problem) {
+    EndRace(target);
     if (const std::shared_ptr<Channel> channel = std::exchange(target.channel, nullptr)) {
       channel->link->Close(std::move(problem));
     }
@@ -121,7 +132,7 @@ class GrpcClient::Impl : public std::enable_shared_from_this<Impl> {
 
   void DisconnectAndPause(Target& target, const std::string& problem) {
     Disconnect(target, problem);
-    Pause(target, kMaxTlsPause, problem);
+    Pause(target, kMaxPause, problem);
     FailWaiting(target, problem);
   }
 
@@ -135,6 +146,9 @@ class GrpcClient::Impl : public std::enable_shared_from_this<Impl> {
       while (!calls_.empty()) {
         Finish(calls_.begin()->first, absl::CancelledError("the client has stopped"));
       }
+      for (const auto& [address, target] : targets_) {
+        EndRace(*target);  // or the end of an attempt would start the next one
+      }
       for (Link* link : links_) {
         link->Close("");
       }
@@ -145,6 +159,9 @@ class GrpcClient::Impl : public std::enable_shared_from_this<Impl> {
  private:
   // Starts the waiting calls, or takes the next step towards a connection.
   void Advance(const std::shared_ptr<Target>& target, TimePoint now) {
+    if (!target->race.attempts.empty()) {
+      return ContinueRace(target, now);
+    }
     if (target->channel != nullptr) {
       if (target->channel->session == nullptr) {
         return;
@@ -170,7 +187,50 @@ class GrpcClient::Impl : public std::enable_shared_from_this<Impl> {
     } else if (target->addresses.empty()) {
       FailWaiting(*target, fmt::format("no address of {} is known", target->host));
     } else {
-      Connect(target);
+      target->race.untried = target->addresses;
+      target->rejection.clear();
+      ContinueRace(target, now);
+    }
+  }
+
+  void ContinueRace(const std::shared_ptr<Target>& target, TimePoint now) {
+    Race& race = target->race;
+    if (!race.untried.empty() && race.next_attempt <= now) {
+      const std::shared_ptr<Channel> attempt = Connect(target, race.untried.front());
+      if (attempt == nullptr) {
+        EndRace(*target);
+        return FailWaiting(*target, "the certificates are unusable");
+      }
+      race.attempts.push_back(attempt);
+      race.untried.erase(race.untried.begin());
+      race.next_attempt = now + kNextAddressDelay;
+    }
+    if (!race.untried.empty()) {
+      WakeAt(race.next_attempt);
+    } else if (race.attempts.size() == 1) {
+      // Without an alternative, the calls need not wait a round trip for the server's settings.
+      Choose(*target, *race.attempts.front());
+    }
+  }
+
+  // Makes `winner` the connection for new calls. Does nothing unless it is in the race.
+  void Choose(Target& target, const Channel& winner) {
+    auto& attempts = target.race.attempts;
+    const auto at = std::ranges::find(attempts, &winner, &std::shared_ptr<Channel>::get);
+    if (at == attempts.end()) {
+      return;
+    }
+    target.channel = *at;
+    attempts.erase(at);
+    EndRace(target);
+    if (winner.session != nullptr && winner.link->is_open()) {
+      StartWaiting(target);
+    }
+  }
+
+  static void EndRace(Target& target) {
+    for (const std::shared_ptr<Channel>& loser : std::exchange(target.race, {}).attempts) {
+      loser->link->Close("");
     }
   }
 
@@ -195,19 +255,24 @@ class GrpcClient::Impl : public std::enable_shared_from_this<Impl> {
     target->is_looking_up = false;
     if (!found.empty() && !AreSame(found, target->addresses)) {
       target->addresses = std::move(found);
-      Disconnect(*target, fmt::format("{} has a new address", target->host));
+      if (target->channel == nullptr ||
+          !std::ranges::contains(target->addresses, target->channel->address)) {
+        Disconnect(*target, fmt::format("{} has a new address", target->host));
+      }
     }
     Advance(target, ReadSteadyTime());
   }
 
-  void Connect(const std::shared_ptr<Target>& target) {
+  // Returns null if the certificates are unusable.
+  std::shared_ptr<Channel> Connect(const std::shared_ptr<Target>& target,
+                                   const SocketAddress& address) {
     SslHandle tls = tls_.has_value() ? tls_->NewClientSession(target->host) : nullptr;
     if (tls_.has_value() && tls == nullptr) {
-      return FailWaiting(*target, "the certificates are unusable");
+      return nullptr;
     }
-    const auto channel = std::make_shared<Channel>(Channel{.target = target});
+    auto channel = std::make_shared<Channel>(Channel{.target = target, .address = address});
     channel->link = &loop_.Connect(
-        target->addresses, std::move(tls),
+        address, std::move(tls),
         {.on_ready = [this, channel, host = target->host, port = target->port](
                          Link& /*link*/,
                          const SSL* ssl) { return OnReady(*channel, host, port, ssl); },
@@ -215,7 +280,7 @@ class GrpcClient::Impl : public std::enable_shared_from_this<Impl> {
                           Link& /*link*/,
                           const std::string& problem) { OnClosed(*channel, problem); }});
     links_.insert(channel->link);
-    target->channel = channel;
+    return channel;
   }
 
   absl::StatusOr<std::unique_ptr<Session>> OnReady(Channel& channel, const std::string& host,
@@ -236,10 +301,15 @@ class GrpcClient::Impl : public std::enable_shared_from_this<Impl> {
          .is_peer = options_.is_peer,
          .max_message_bytes = options_.max_message_bytes,
          .on_output = [&channel] { channel.link->NoteOutput(); },
+         .on_settings = [this, &channel] { OnSettings(channel); },
          .on_response =
              [this, &channel](uint64_t call, absl::StatusOr<std::string> response) {
                channel.has_responded = true;
-               channel.failing_since = kNever;
+               if (absl::IsUnavailable(response.status())) {
+                 NoteFailure(channel, ReadSteadyTime());
+               } else {
+                 channel.failing_since = kNever;
+               }
                Finish(call, std::move(response));
              }});
     channel.session = session.get();
@@ -247,6 +317,28 @@ class GrpcClient::Impl : public std::enable_shared_from_this<Impl> {
       Advance(target, ReadSteadyTime());
     }
     return session;
+  }
+
+  void OnSettings(const Channel& channel) {
+    if (const std::shared_ptr<Target> target = channel.target.lock()) {
+      Choose(*target, channel);
+      // The next race starts with this address.
+      const auto is_used = [&](const SocketAddress& one) { return one == channel.address; };
+      std::ranges::stable_partition(target->addresses, is_used);
+    }
+  }
+
+  // Replaces the connection if its calls have failed for kStaleAfter. A proxy without backends can
+  // keep a connection healthy and still fail every call.
+  static void NoteFailure(Channel& channel, TimePoint now) {
+    channel.failing_since = std::min(channel.failing_since, now);
+    const std::shared_ptr<Target> target = channel.target.lock();
+    if (now - channel.failing_since >= kStaleAfter && target != nullptr &&
+        target->channel.get() == &channel) {
+      const auto is_other = [&](const SocketAddress& one) { return one != channel.address; };
+      std::ranges::stable_partition(target->addresses, is_other);
+      Disconnect(*target, "the server does not respond");
+    }
   }
 
   void OnClosed(Channel& channel, std::string problem) {
@@ -257,16 +349,28 @@ class GrpcClient::Impl : public std::enable_shared_from_this<Impl> {
     }
     FailIf([&](const OpenCall& call) { return call.channel.get() == &channel; }, problem);
     const std::shared_ptr<Target> target = channel.target.lock();
-    if (target == nullptr || target->channel.get() != &channel) {
+    if (target == nullptr) {
       return;
     }
-    target->channel = nullptr;
-    FailWaiting(*target, problem);
-    // A refused connection costs no handshake, and a restarted server must be reached at once.
-    if (tls_.has_value() && !channel.has_responded && !problem.starts_with(kCannotConnect)) {
-      Pause(*target, std::clamp(2 * target->pause, kMinTlsPause, kMaxTlsPause), problem);
-    } else {
-      target->pause = {};
+    const bool was_accepted = !problem.starts_with(kCannotConnect);
+    if (std::erase_if(target->race.attempts,
+                      [&](const auto& one) { return one.get() == &channel; }) > 0) {
+      target->rejection = was_accepted ? problem : target->rejection;
+      target->race.next_attempt = {};
+      ContinueRace(target, ReadSteadyTime());
+    } else if (target->channel.get() == &channel) {
+      target->channel = nullptr;
+      // A wrong certificate at one address explains more than a refusal at another.
+      if (!was_accepted && !target->rejection.empty()) {
+        problem = target->rejection;
+      }
+      FailWaiting(*target, problem);
+      // A refused connection costs little, and a restarted server must be reached at once.
+      if (!channel.has_responded && !problem.starts_with(kCannotConnect)) {
+        Pause(*target, std::clamp(2 * target->pause, kMinPause, kMaxPause), problem);
+      } else {
+        target->pause = {};
+      }
     }
   }
 
@@ -295,10 +399,9 @@ class GrpcClient::Impl : public std::enable_shared_from_this<Impl> {
     }
     OpenCall& call = ended.mapped();
     SocketAddresses addresses = response.ok() ? SocketAddresses() : call.target->addresses;
-    loop_.Defer([done = std::move(call.done),
-                 result = Result{std::move(response),
-                                 call.channel == nullptr ? nullptr : call.channel->certificate,
-                                 std::move(addresses), call.channel != nullptr}]() mutable {
+    Result result{std::move(response), call.channel ? call.channel->certificate : nullptr,
+                  std::move(addresses), /*was_started=*/call.channel != nullptr};
+    loop_.Defer([done = std::move(call.done), result = std::move(result)]() mutable {
       done(std::move(result));
     });
   }
@@ -343,11 +446,8 @@ class GrpcClient::Impl : public std::enable_shared_from_this<Impl> {
   void OnTimeout(const OpenCall& call, TimePoint now) {
     Reset(call);
     Resolve(call.target, now);
-    if (call.channel != nullptr && call.channel == call.target->channel) {
-      call.channel->failing_since = std::min(call.channel->failing_since, now);
-      if (now - call.channel->failing_since >= kStaleAfter) {
-        Disconnect(*call.target, "the server does not respond");
-      }
+    if (call.channel != nullptr) {
+      NoteFailure(*call.channel, now);
     }
   }
 

@@ -19,23 +19,26 @@
 namespace kvorum::http {
 
 // Makes unary gRPC calls on a SharedLoop, with one connection for each server. It connects when a
-// call needs that, and never repeats a call. Thread-safe.
+// call needs that, and never repeats a call. It tries a host's addresses kNextAddressDelay apart,
+// and uses the first from which HTTP/2's settings arrive. Thread-safe.
 class GrpcClient {
  public:
   // A host is resolved before each connection and after each timeout, but not more often than
-  // this. If its addresses have changed, its connection is replaced.
+  // this. If it has lost the address of its connection, that connection is replaced.
   static constexpr Duration kLookupInterval = std::chrono::milliseconds(500);
   // A connection waits this long for a lookup, and then uses the previous addresses, so that an
   // unresponsive name server cannot cut off a server.
   static constexpr Duration kLookupWait = std::chrono::milliseconds(100);
   // Without previous addresses, the calls fail after this time.
   static constexpr Duration kFirstLookupWait = std::chrono::milliseconds(300);
-  // A connection on which calls have only timed out for this long is replaced.
+  // A connection on which calls have only timed out or been UNAVAILABLE for this long is replaced,
+  // and its address is tried last.
   static constexpr Duration kStaleAfter = std::chrono::seconds(5);
-  // After TLS connections that end without a response, calls fail for a time that doubles within
-  // these bounds, because a refusing server must not cause a handshake for every call.
-  static constexpr Duration kMinTlsPause = std::chrono::milliseconds(20);
-  static constexpr Duration kMaxTlsPause = std::chrono::milliseconds(200);
+  // After accepted connections that end without a response, calls fail for a time that doubles
+  // within these bounds, because a refusing server or proxy must not get a connection for every
+  // call.
+  static constexpr Duration kMinPause = std::chrono::milliseconds(20);
+  static constexpr Duration kMaxPause = std::chrono::milliseconds(200);
   // Above this number, the server that was called least recently is forgotten.
   static constexpr size_t kMaxServers = 256;
 
@@ -52,8 +55,8 @@ class GrpcClient {
   };
 
   struct Result {
-    // The status is UNAVAILABLE if the connection has failed, and DEADLINE_EXCEEDED after the
-    // timeout.
+    // The status is UNAVAILABLE if the connection has failed, DEADLINE_EXCEEDED after the timeout,
+    // and OUT_OF_RANGE if a proxy has refused the request for its size.
     absl::StatusOr<std::string> response;
     std::shared_ptr<const std::string> certificate;  // the server's, in PEM; null without TLS
     SocketAddresses addresses;                       // of the server; set only with an error
@@ -77,7 +80,7 @@ class GrpcClient {
   // Resolves the host again, because the wrong server has answered.
   void Resolve(const std::string& host, uint16_t port);
   // Closes the connection because of `problem`, such as an expired certificate, and fails calls for
-  // kMaxTlsPause.
+  // kMaxPause.
   void Disconnect(const std::string& host, uint16_t port, const std::string& problem);
 
   // Fails the open calls with CANCELLED, and waits for their `done`. Idempotent; not on the loop.

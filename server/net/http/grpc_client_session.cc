@@ -79,8 +79,11 @@ class Http2ClientSession final : public GrpcClientSession {
     }
     silence_timer_.Restart();
     has_pinged_ = false;
+    const bool had_settings = has_settings_;
     if (const char* error = ReceiveFrames(h2_, bytes)) {
       set_problem(fmt::format("the response is not valid HTTP/2: {}", error));
+    } else if (has_settings_ && !had_settings) {
+      options_.on_settings();
     }
   }
 
@@ -91,7 +94,11 @@ class Http2ClientSession final : public GrpcClientSession {
   }
 
   void Tick(TimePoint now) override {
-    if (silence_timer_.HasExpired(now, options_.ping_after + options_.ping_reply) && has_pinged_) {
+    if (silence_timer_.HasExpired(now, options_.ping_reply) && !has_settings_) {
+      set_problem(TookTooLong("the server's first frame", options_.ping_reply));
+      options_.on_output();
+    } else if (silence_timer_.HasExpired(now, options_.ping_after + options_.ping_reply) &&
+               has_pinged_) {
       set_problem(TookTooLong("the reply to a ping", options_.ping_reply));
       options_.on_output();
     } else if (silence_timer_.HasExpired(now, options_.ping_after) &&
@@ -170,9 +177,11 @@ class Http2ClientSession final : public GrpcClientSession {
           code > kLastCode ? absl::StatusCode::kUnknown : static_cast<absl::StatusCode>(code);
     } else if (name == "grpc-message") {
       stream->message = UnescapeHeader(value);
-    } else if (name == ":status" && value != "200") {
+    } else if (name == ":status" && value != "200" && !value.starts_with('1')) {
+      // Only a proxy sends such a status. The actual response follows one that starts with 1.
       Fail(frame->hd.stream_id,
-           absl::UnavailableError(
+           absl::Status(
+               value == "413" ? absl::StatusCode::kOutOfRange : absl::StatusCode::kUnavailable,
                fmt::format("the response has the HTTP status {}", EscapeForHeader(value))));
     }
     return 0;
@@ -189,6 +198,7 @@ class Http2ClientSession final : public GrpcClientSession {
 
   // A server can refuse a call before the request is complete, which leaves the stream open.
   int OnFrameReceived(const nghttp2_frame* frame) {
+    has_settings_ = has_settings_ || frame->hd.type == NGHTTP2_SETTINGS;
     const int32_t id = frame->hd.stream_id;
     Stream* stream = Find(id);
     if (stream == nullptr ||
@@ -230,6 +240,7 @@ class Http2ClientSession final : public GrpcClientSession {
   std::map<int32_t, Stream> streams_;  // whose calls have not ended
   std::string chunk_;                  // scratch space for a DATA frame
   TickTimer silence_timer_;
+  bool has_settings_ = false;
   bool has_pinged_ = false;
   bool is_stopping_ = false;
 };

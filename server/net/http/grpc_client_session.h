@@ -27,9 +27,11 @@ class GrpcClientSession : public Session {
     size_t max_message_bytes = 0;    // of a response
     // gRPC's servers close a connection that pings more often than every 5 s.
     Duration ping_after = std::chrono::seconds(10);
-    Duration ping_reply = std::chrono::seconds(5);
+    Duration ping_reply = std::chrono::seconds(5);  // also for the first SETTINGS frame
     // Asks the owner to call Produce soon, but not inside this call.
     std::function<void()> on_output;
+    // Reports that the server's first SETTINGS frame has arrived. It may start calls.
+    std::function<void()> on_settings = [] {};
     // Reports the end of a call, at most once. It must not call the session.
     std::function<void(uint64_t call, absl::StatusOr<std::string> response)> on_response;
   };

@@ -106,10 +106,7 @@ class SharedLoop::SocketLink final : public Link, public std::enable_shared_from
     socket_.has_value() ? Start() : Close("the socket cannot be polled");
   }
 
-  void Connect(SocketAddresses addresses) {
-    untried_.assign(addresses.rbegin(), addresses.rend());
-    ConnectToNext("there is no address");
-  }
+  void Connect(const SocketAddress& address);
 
   void NoteOutput() override {
     if (!std::exchange(has_output_, true)) {
@@ -148,7 +145,7 @@ class SharedLoop::SocketLink final : public Link, public std::enable_shared_from
     } else if (stream_.has_value() && setup_timer_.HasExpired(now, kHandshakeLimit)) {
       Close(TookTooLong("the TLS handshake", kHandshakeLimit));
     } else if (socket_.has_value() && setup_timer_.HasExpired(now, kConnectLimit)) {
-      socket_->cancel();
+      FailToConnect(TookTooLong("connecting", kConnectLimit));
     }
   }
 
@@ -168,29 +165,7 @@ class SharedLoop::SocketLink final : public Link, public std::enable_shared_from
     };
   }
 
-  void ConnectToNext(std::string last_problem) {
-    for (; !untried_.empty(); untried_.pop_back()) {
-      const SocketAddress address = untried_.back();
-      const int fd = ::socket(address.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-      socket_ = fd < 0 ? std::nullopt : net::AdoptSocket(loop_.io, fd);
-      if (!socket_.has_value()) {
-        last_problem = std::strerror(errno);
-        continue;
-      }
-      untried_.pop_back();
-      asio::ip::tcp::endpoint endpoint;
-      std::memcpy(endpoint.data(), address.get(), address.size);
-      setup_timer_.Restart();
-      return socket_->async_connect(endpoint, Then([this](const asio::error_code& error) {
-                                      if (error == asio::error::operation_aborted) {
-                                        ConnectToNext(TookTooLong("connecting", kConnectLimit));
-                                      } else {
-                                        error ? ConnectToNext(error.message()) : Start();
-                                      }
-                                    }));
-    }
-    Close(std::string(kCannotConnect) + last_problem);
-  }
+  void FailToConnect(const std::string& cause) { Close(std::string(kCannotConnect) + cause); }
 
   // REQUIRES: `socket_` is connected.
   void Start() {
@@ -264,7 +239,6 @@ class SharedLoop::SocketLink final : public Link, public std::enable_shared_from
   Impl& loop_;
   const LinkCallbacks callbacks_;
   SslHandle tls_;                                // until the stream takes it
-  SocketAddresses untried_;                      // in reverse order
   std::optional<asio::ip::tcp::socket> socket_;  // while it connects
   std::optional<net::Stream> stream_;
   std::unique_ptr<Session> session_;
@@ -274,6 +248,20 @@ class SharedLoop::SocketLink final : public Link, public std::enable_shared_from
   bool has_output_ = false;
   bool is_blocked_ = false;  // a write waits for the socket
 };
+
+void SharedLoop::SocketLink::Connect(const SocketAddress& address) {
+  const int fd = ::socket(address.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  socket_ = fd < 0 ? std::nullopt : net::AdoptSocket(loop_.io, fd);
+  if (!socket_.has_value()) {
+    return FailToConnect(std::strerror(errno));
+  }
+  asio::ip::tcp::endpoint endpoint;
+  std::memcpy(endpoint.data(), address.get(), address.size);
+  setup_timer_.Restart();
+  socket_->async_connect(endpoint, Then([this](const asio::error_code& error) {
+                           error ? FailToConnect(error.message()) : Start();
+                         }));
+}
 
 void SharedLoop::Impl::Flush() {
   if (!has_output_) {
@@ -327,10 +315,10 @@ Link& SharedLoop::Adopt(int fd, SslHandle tls, LinkCallbacks callbacks) {
   return *link;
 }
 
-Link& SharedLoop::Connect(SocketAddresses addresses, SslHandle tls, LinkCallbacks callbacks) {
+Link& SharedLoop::Connect(const SocketAddress& address, SslHandle tls, LinkCallbacks callbacks) {
   const auto link = std::make_shared<SocketLink>(*impl_, std::move(tls), std::move(callbacks));
   impl_->links.insert(link);
-  link->Connect(std::move(addresses));
+  link->Connect(address);
   return *link;
 }
 

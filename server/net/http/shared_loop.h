@@ -16,7 +16,7 @@
 
 namespace kvorum::http {
 
-// Begins the problem of a link that no address has accepted.
+// Begins the problem of a link whose address has not accepted it.
 inline constexpr std::string_view kCannotConnect = "cannot connect: ";
 
 // A connection of a SharedLoop. Its functions need the loop's lock.
@@ -71,8 +71,7 @@ class SharedLoop {
 
   // Takes ownership of an accepted socket. `tls` is null for plaintext.
   Link& Adopt(int fd, SslHandle tls, LinkCallbacks callbacks);
-  // Connects to the first of `addresses` that accepts.
-  Link& Connect(SocketAddresses addresses, SslHandle tls, LinkCallbacks callbacks);
+  Link& Connect(const SocketAddress& address, SslHandle tls, LinkCallbacks callbacks);
   // Runs `task` soon on the loop's thread, without the lock, and flushes afterwards.
   void Defer(Task task);
   // Runs `task` on the loop's thread, with the lock.
