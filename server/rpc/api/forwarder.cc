@@ -100,7 +100,9 @@ std::shared_ptr<grpc::Channel> Forwarder::Dial(const raft::PeerAddress& leader) 
     return nullptr;
   }
   const SocketAddresses found = ResolveWithin(leader.host, leader.port, kForwardDialTimeout);
-  auto channel = found.empty() ? nullptr : OpenPeerChannel(leader, found, *security_);
+  auto channel = found.empty() ? nullptr
+                               : ConnectToPeer(leader, found,
+                                               ReadSteadyTime() + kForwardDialTimeout, *security_);
   const bool is_connected = channel != nullptr && AwaitFirstConnection(*channel);
   const MutexLock lock(mutex_);
   address_ = leader;

@@ -24,10 +24,11 @@ absl::StatusOr<std::shared_ptr<grpc::Channel>> OpenForProbe(const raft::PeerAddr
   if (found.empty()) {
     return absl::UnavailableError(fmt::format("{}:{} has no address", address.host, address.port));
   }
+  auto channel = ConnectToPeer(address, found, deadline, security);
   const Duration left = deadline - ReadClock().now;
   context.set_deadline(gpr_time_from_nanos(left.count(), GPR_TIMESPAN));
   context.set_wait_for_ready(true);  // an attempt to connect that fails is not the last one
-  return OpenPeerChannel(address, found, security);
+  return channel;
 }
 
 }  // namespace

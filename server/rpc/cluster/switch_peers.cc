@@ -33,7 +33,7 @@ absl::StatusOr<std::unique_ptr<MoveStub>> OpenMoveStub(const raft::PeerAddress& 
   }
   for (const SocketAddress& one : found) {
     if (FindPortOwner(one, security.has_tls()) == PortOwner::kOther) {
-      return v1::ClusterService::NewStub(OpenPeerChannel(address, {one}, security));
+      return v1::ClusterService::NewStub(OpenPeerChannel(address, one, security));
     }
   }
   return absl::UnavailableError("it is down, or runs KRaft");

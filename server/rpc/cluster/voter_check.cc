@@ -99,7 +99,7 @@ VoterCheck CheckVoter(const v1::ClusterVoter& voter, Duration limit, Security& s
     if (found.empty()) {
       return {.cause = "the name has no address"};
     }
-    channel = OpenPeerChannel(address, found, security);
+    channel = ConnectToPeer(address, found, deadline, security);
   }
   VoterCheck check = Identify(voter, channel, deadline - ReadClock().now, security);
   if (!check.cause.empty()) {

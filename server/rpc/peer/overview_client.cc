@@ -20,7 +20,7 @@ absl::StatusOr<v1::GetOverviewResponse> FetchOverview(NodeId id, const raft::Pee
   if (found.empty()) {
     return absl::UnavailableError(fmt::format("{} has no address", address.host));
   }
-  const auto stub = v1::OverviewService::NewStub(OpenPeerChannel(address, found, security));
+  const auto stub = v1::OverviewService::NewStub(ConnectToPeer(address, found, deadline, security));
   grpc::ClientContext context;
   const Duration left = deadline - ReadClock().now;
   context.set_deadline(gpr_time_from_nanos(left.count(), GPR_TIMESPAN));

@@ -2,15 +2,16 @@
 
 #include <arpa/inet.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <grpcpp/support/channel_arguments.h>
 #include <net/if.h>
 #include <netinet/in.h>
 
-#include <algorithm>
+#include <chrono>
+#include <vector>
 
 #include "client/common/text/address_text.h"
 #include "server/rpc/transport/transport_options.h"
+#include "server/runtime/clock.h"
 
 namespace kvorum::rpc {
 namespace {
@@ -33,36 +34,53 @@ std::string TargetOf(const sockaddr_in6& address) {
 
 }  // namespace
 
-std::string PeerTarget(const SocketAddresses& addresses) {
-  const bool is_v4 = std::all_of(addresses.begin(), addresses.end(), [](const SocketAddress& a) {
-    return a.storage.ss_family == AF_INET;
-  });
-  std::vector<std::string> targets;
-  for (const SocketAddress& address : addresses) {
-    if (address.storage.ss_family == AF_INET6) {
-      targets.push_back(TargetOf(reinterpret_cast<const sockaddr_in6&>(address.storage)));
-      continue;
-    }
-    const std::string target = TargetOf(reinterpret_cast<const sockaddr_in&>(address.storage));
-    const size_t colon = target.find(':');
-    // A target list has one address family. gRPC converts IPv4-mapped addresses back to IPv4.
-    targets.push_back(
-        is_v4 ? target
-              : fmt::format("%5B::ffff:{}%5D{}", target.substr(0, colon), target.substr(colon)));
-  }
-  return fmt::format("{}:{}", is_v4 ? "ipv4" : "ipv6", fmt::join(targets, ","));
+std::string PeerTarget(const SocketAddress& address) {
+  return address.storage.ss_family == AF_INET6
+             ? "ipv6:" + TargetOf(reinterpret_cast<const sockaddr_in6&>(address.storage))
+             : "ipv4:" + TargetOf(reinterpret_cast<const sockaddr_in&>(address.storage));
 }
 
 std::shared_ptr<grpc::Channel> OpenPeerChannel(const raft::PeerAddress& address,
-                                               const SocketAddresses& found,
+                                               const SocketAddress& found,
                                                const Security& security) {
   grpc::ChannelArguments arguments = PeerChannelArguments();
   // The authority is the host name that the listener, or a proxy in front of it, sees.
   arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, JoinHostPort(address.host, address.port));
   if (security.settings().connects_with_tls()) {
-    arguments.SetSslTargetNameOverride(address.host);  // the target has only numeric addresses
+    arguments.SetSslTargetNameOverride(address.host);  // the target is numeric
   }
   return security.CreatePeerChannel(PeerTarget(found), arguments);
+}
+
+std::shared_ptr<grpc::Channel> ConnectToPeer(const raft::PeerAddress& address,
+                                             const SocketAddresses& found, TimePoint deadline,
+                                             const Security& security) {
+  // gRPC cannot wait for several channels in a way that can be cancelled, so they take turns.
+  constexpr auto kTurn = std::chrono::milliseconds(5);
+  std::vector<std::shared_ptr<grpc::Channel>> attempts;
+  auto untried = found.begin();
+  TimePoint next_attempt = TimePoint::min();
+  for (size_t turn = 0;; ++turn) {
+    const TimePoint now = ReadSteadyTime();
+    if (untried != found.end() && now >= next_attempt) {
+      attempts.push_back(OpenPeerChannel(address, *untried++, security));
+      next_attempt = now + kNextAddressDelay;
+    }
+    const auto at = attempts.begin() + static_cast<ptrdiff_t>(turn % attempts.size());
+    if ((untried == found.end() && attempts.size() == 1) || now >= deadline) {
+      return *at;
+    }
+    const grpc_connectivity_state state = (*at)->GetState(/*try_to_connect=*/true);
+    if (state == GRPC_CHANNEL_READY) {
+      return *at;
+    }
+    if (state == GRPC_CHANNEL_TRANSIENT_FAILURE) {
+      attempts.erase(at);
+      next_attempt = TimePoint::min();
+    } else {
+      (*at)->WaitForStateChange(state, std::chrono::system_clock::now() + kTurn);
+    }
+  }
 }
 
 }  // namespace kvorum::rpc

@@ -11,15 +11,21 @@
 
 namespace kvorum::rpc {
 
-// gRPC's name for a controller-listener at these addresses, of which there is one at least.
-// Numeric: gRPC looks a name up on its polling threads, and for 30 seconds after an answer not
-// again.
-std::string PeerTarget(const SocketAddresses& addresses);
+// Returns gRPC's name for an address. It is numeric, because gRPC would resolve a host on its
+// polling threads, and keep the answer for 30 seconds.
+std::string PeerTarget(const SocketAddress& address);
 
-// A channel to the controller-listener at `address`, whose host led to `found`. With TLS only who
-// has a controller's certificate for that host is spoken to.
+// Returns a channel to the controller listener at `address`, whose host has resolved to `found`.
+// With TLS, the server needs a controller's certificate for that host.
 std::shared_ptr<grpc::Channel> OpenPeerChannel(const raft::PeerAddress& address,
-                                               const SocketAddresses& found,
+                                               const SocketAddress& found,
                                                const Security& security);
+
+// Tries the addresses in `found` kNextAddressDelay apart, which gRPC 1.51 does not, and returns the
+// first channel that connects. It returns an unconnected one once no other is left, or at
+// `deadline`, so that the call reports the failure. REQUIRES: `found` is not empty.
+std::shared_ptr<grpc::Channel> ConnectToPeer(const raft::PeerAddress& address,
+                                             const SocketAddresses& found, TimePoint deadline,
+                                             const Security& security);
 
 }  // namespace kvorum::rpc

@@ -27,11 +27,16 @@ TEST(HostLookupTest, TheOrderOfAddressesMeansNothing) {
   EXPECT_FALSE(AreSame({Numeric("1.2.3.4")}, {Numeric("1.2.3.4"), Numeric("::1")}));
 }
 
-TEST(HostLookupTest, TargetsAreNumericAndOfOneFamily) {
-  EXPECT_EQ(PeerTarget({Numeric("1.2.3.4"), Numeric("1.2.3.5")}), "ipv4:1.2.3.4:7401,1.2.3.5:7401");
-  EXPECT_EQ(PeerTarget({Numeric("::1")}), "ipv6:%5B::1%5D:7401");
-  EXPECT_EQ(PeerTarget({Numeric("1.2.3.4"), Numeric("fd00::2")}),
-            "ipv6:%5B::ffff:1.2.3.4%5D:7401,%5Bfd00::2%5D:7401");
+TEST(HostLookupTest, TargetsAreNumeric) {
+  EXPECT_EQ(PeerTarget(Numeric("1.2.3.4")), "ipv4:1.2.3.4:7401");
+  EXPECT_EQ(PeerTarget(Numeric("::1")), "ipv6:%5B::1%5D:7401");
+}
+
+TEST(HostLookupTest, FamiliesAlternateAndKeepTheirOrder) {
+  EXPECT_EQ(AlternateFamilies({Numeric("::1"), Numeric("::2"), Numeric("::3"), Numeric("::4"),
+                               Numeric("1.2.3.4"), Numeric("1.2.3.5")}),
+            (SocketAddresses{Numeric("::1"), Numeric("1.2.3.4"), Numeric("::2"), Numeric("1.2.3.5"),
+                             Numeric("::3"), Numeric("::4")}));
 }
 
 TEST(HostLookupTest, SilentNameServerHoldsNobodyUp) {

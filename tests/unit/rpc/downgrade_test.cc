@@ -93,7 +93,7 @@ TEST_F(DowngradeTest, WhoAnswersInPlaintextHearsNoRequest) {
     const auto port = static_cast<uint16_t>(server.port());
     const auto security = Open(SettingsOf(authority_.Give("controller-2"), mode));
     const auto stub = v1::ClusterService::NewStub(
-        OpenPeerChannel({"127.0.0.1", port}, {*ParseNumeric("127.0.0.1", port)}, *security));
+        OpenPeerChannel({"127.0.0.1", port}, *ParseNumeric("127.0.0.1", port), *security));
     grpc::ClientContext context;
     context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(10));
     v1::DescribeNodeResponse response;

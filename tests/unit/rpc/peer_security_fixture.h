@@ -80,7 +80,7 @@ class PeerSecurityTest : public ::testing::Test {
                                                     const std::string& host = "127.0.0.1") const {
     const auto port = static_cast<uint16_t>(server_->port());
     return v1::ClusterService::NewStub(
-        OpenPeerChannel({host, port}, {*ParseNumeric("127.0.0.1", port)}, *security));
+        OpenPeerChannel({host, port}, *ParseNumeric("127.0.0.1", port), *security));
   }
   grpc::Status Ask(const SecuritySettings& settings, const std::string& host = "127.0.0.1") const {
     grpc::ClientContext context;
