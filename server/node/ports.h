@@ -41,7 +41,8 @@ class PeerTransport {
   virtual bool SendReadBarrier(const raft::Voter&, v1::ReadBarrierRequest, BarrierDone) {
     return false;
   }
-  // Forwards a batch of the tenants' writes, under the same rules.
+  // Forwards a batch of the tenants' writes, under the same rules. The error is OUT_OF_RANGE if a
+  // proxy has refused the batch for its size.
   using WritesDone = std::function<void(absl::StatusOr<v1::ForwardWritesResponse>)>;
   virtual bool SendWrites(const raft::Voter&,
                           const std::shared_ptr<const v1::ForwardWritesRequest>&,

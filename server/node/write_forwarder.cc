@@ -21,6 +21,8 @@ constexpr int kMaxForwardedWrites = 1'000;              // of one batch
 // because a follower fetches this much at a time.
 constexpr size_t kMaxTenantBytesInFlight = size_t{1} << 20;
 constexpr Duration kForwardingPause = std::chrono::milliseconds(10);
+// A batch whose calls fail is repeated after a quarter of its age, but at most after this time.
+constexpr Duration kMaxRepeatPause = std::chrono::milliseconds(250);
 // The log is contended for this long after two tenants have written.
 constexpr Duration kLogContentionTime = std::chrono::seconds(10);
 // A tenant then pauses for this multiple of its last round on each member, so that all members
@@ -351,8 +353,15 @@ void WriteForwarder::OnResponse(Now now, int64_t number,
   }
   if (response.ok()) {
     batch->second.response = *std::move(response);
+  } else if (absl::IsOutOfRange(response.status())) {
+    // A repetition would be too large again, and the tenant's other writes would wait behind it.
+    for (Write& write : batch->second.writes) {
+      write.deadline = now.now;
+    }
+    batch->second.first_deadline = now.now;
   } else {
-    batch->second.send_at = now.now + kForwardingPause;
+    const Duration age = now.now - batch->second.filled_at;
+    batch->second.send_at = now.now + std::clamp(age / 4, kForwardingPause, kMaxRepeatPause);
   }
 }
 

@@ -8,13 +8,15 @@
 #include "server/base/log.h"
 #include "server/base/overloaded.h"
 #include "server/rpc/peer/raft_codec.h"
+#include "server/runtime/clock.h"
 
 namespace kvorum::rpc {
 
 PeerClient::PeerClient(http::SharedLoop& loop, PeerResponses& responses,
                        std::shared_ptr<Security> security, HostLookup::Resolver resolver)
     : responses_(responses),
-      calls_(loop, std::move(security), PeerCalls::Services::kRaft, std::move(resolver)) {}
+      calls_(loop, security, PeerCalls::Services::kRaft, resolver),
+      writes_(loop, std::move(security), PeerCalls::Services::kRaft, std::move(resolver)) {}
 
 PeerClient::~PeerClient() { Stop(); }
 
@@ -52,29 +54,57 @@ void PeerClient::Send(raft::SendRequest send) {
 }
 
 template <typename Request, typename Response>
-bool PeerClient::CallLeader(RaftMethod<Request, Response> method, const raft::Voter& leader,
-                            const Request& request, Duration timeout,
+bool PeerClient::CallLeader(PeerCalls& calls, RaftMethod<Request, Response> method,
+                            const raft::Voter& leader, const Request& request, Duration timeout,
                             std::function<void(absl::StatusOr<Response>)> done) {
-  return 0 != calls_.Call<Response>(
+  return 0 != calls.Call<Response>(
                   leader, method.path, request, timeout,
-                  [done = std::move(done)](absl::StatusOr<Response> response,
-                                           const SocketAddresses& /*addresses*/) {
-                    done(response.ok() ? std::move(response)
-                                       : absl::UnavailableError(response.status().message()));
+                  [this, id = leader.key.node_id, method, done = std::move(done)](
+                      absl::StatusOr<Response> response, const SocketAddresses& /*addresses*/) {
+                    if (!response.ok() && !is_stopping_) {
+                      LogFailure(id, method.path, response.status());
+                    }
+                    done(response.ok() || absl::IsOutOfRange(response.status())
+                             ? std::move(response)
+                             : absl::UnavailableError(response.status().message()));
                   });
+}
+
+void PeerClient::LogFailure(NodeId leader, std::string_view path, const absl::Status& failure) {
+  constexpr Duration kInterval = std::chrono::seconds(10);
+  const TimePoint now = ReadSteadyTime();
+  const MutexLock lock(mutex_);
+  TimePoint& next_line = next_lines_.try_emplace({path, failure.code()}, now).first->second;
+  if (now < next_line) {
+    return;
+  }
+  next_line = now + kInterval;
+  const std::string_view method = path.substr(path.rfind('/') + 1);
+  if (absl::IsOutOfRange(failure)) {
+    LogWarning("rpc", "peer={} {} has failed: {}; remove the size limit of the proxy in between",
+               leader, method, MessageOf(failure));
+  } else {
+    LogInfo("rpc", "peer={} {} has failed: {}", leader, method, MessageOf(failure));
+  }
 }
 
 bool PeerClient::SendReadBarrier(const raft::Voter& leader, v1::ReadBarrierRequest request,
                                  BarrierDone done) {
   // A working leader has a majority's confirmation within two round trips.
-  return CallLeader(kReadBarrier, leader, request, std::chrono::seconds(1), std::move(done));
+  return CallLeader(calls_, kReadBarrier, leader, request, std::chrono::seconds(1),
+                    std::move(done));
 }
 
 bool PeerClient::SendWrites(const raft::Voter& leader,
                             const std::shared_ptr<const v1::ForwardWritesRequest>& request,
                             const WritesDone& done) {
-  // The timeout leaves time to repeat a batch before its writes time out.
-  return CallLeader(kForwardWrites, leader, *request, std::chrono::seconds(3), done);
+  // The timeout leaves time to repeat a small batch before its writes time out. A large one gets
+  // the time to reach the leader and the followers at 8 Mbit/s, because a repetition would only
+  // slow such links further.
+  constexpr Duration kTimePerByte = std::chrono::microseconds(2);
+  const Duration timeout =
+      std::chrono::seconds(3) + kTimePerByte * static_cast<int64_t>(request->ByteSizeLong());
+  return CallLeader(writes_, kForwardWrites, leader, *request, timeout, done);
 }
 
 void PeerClient::OnFailure(NodeId peer, raft::CorrelationId id, const absl::Status& status,
@@ -107,6 +137,7 @@ void PeerClient::NoteReachable(NodeId peer, const absl::Status& failure) {
 void PeerClient::Stop() {
   is_stopping_ = true;
   calls_.Stop();
+  writes_.Stop();
   probe_.Stop();
 }
 

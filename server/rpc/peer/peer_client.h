@@ -7,6 +7,8 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <string_view>
+#include <utility>
 
 #include "server/base/mutex.h"
 #include "server/net/connect_probe.h"
@@ -43,9 +45,12 @@ class PeerClient : public PeerTransport {
   void SendAs(RaftMethod<Request, Response> method, const CoreRequest& message,
               const raft::SendRequest& send);
   template <typename Request, typename Response>
-  bool CallLeader(RaftMethod<Request, Response> method, const raft::Voter& leader,
+  bool CallLeader(PeerCalls& calls, RaftMethod<Request, Response> method, const raft::Voter& leader,
                   const Request& request, Duration timeout,
                   std::function<void(absl::StatusOr<Response>)> done);
+  // Logs a failed call, unless one of the same method has recently failed with the same code.
+  void LogFailure(NodeId leader, std::string_view path, const absl::Status& failure)
+      EXCLUDES_LOCK(mutex_);
   void OnFailure(NodeId peer, raft::CorrelationId id, const absl::Status& status,
                  SocketAddresses addresses);
   // Logs when a peer becomes reachable or unreachable. `failure` is OK if it has responded.
@@ -54,11 +59,15 @@ class PeerClient : public PeerTransport {
   PeerResponses& responses_;
   ConnectProbe probe_;
   PeerCalls calls_;
+  // Forwarded writes have their own connection, because fetches and barriers must not wait behind
+  // them. From 1.65 to 1.71, nghttp2 sends the requests of a connection one after another.
+  PeerCalls writes_;
   std::map<NodeId, uint64_t> newest_calls_;  // only the node loop uses it
   std::atomic<bool> is_stopping_ = false;
 
   Mutex mutex_;
   std::set<NodeId> unreachable_ GUARDED_BY(mutex_);
+  std::map<std::pair<std::string_view, absl::StatusCode>, TimePoint> next_lines_ GUARDED_BY(mutex_);
 };
 
 }  // namespace kvorum::rpc

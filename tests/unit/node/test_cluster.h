@@ -98,6 +98,15 @@ class TestController : public NodeHost,
   bool carries_barriers = true;
   std::deque<Barrier> barriers;  // on their way
   int barrier_count = 0;
+  bool SendWrites(const raft::Voter&, const std::shared_ptr<const v1::ForwardWritesRequest>&,
+                  const WritesDone& done) override {
+    if (writes_error.ok()) {
+      return false;
+    }
+    done(writes_error);
+    return true;
+  }
+  absl::Status writes_error;  // with which forwarded batches fail; if OK, none is sent
   // NodeObserver
   void OnRaftTrace(const raft::RaftTrace&) override {}
   void OnLeadership(const raft::LeadershipChange&) override {}

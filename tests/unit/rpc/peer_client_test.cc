@@ -1,6 +1,7 @@
 #include "server/rpc/peer/peer_client.h"
 
 #include <fmt/format.h>
+#include <gmock/gmock.h>
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
 #include <gtest/gtest.h>
@@ -10,12 +11,17 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <variant>
 
 #include "kvorum/v1/raft.grpc.pb.h"
+#include "server/base/log.h"
+#include "server/net/http/server.h"
+#include "server/rpc/peer/peer_target.h"
 #include "server/rpc/peer/raft_codec.h"
+#include "server/runtime/clock.h"
 #include "tests/unit/rpc/far_link.h"
 
 namespace kvorum::rpc {
@@ -43,8 +49,9 @@ class Granter final : public v1::RaftService::Service {
   void Kill() { server_->Shutdown(std::chrono::system_clock::now()); }
   uint16_t port() const { return static_cast<uint16_t>(port_); }
 
-  grpc::Status Vote(grpc::ServerContext*, const v1::VoteRequest*,
+  grpc::Status Vote(grpc::ServerContext* context, const v1::VoteRequest*,
                     v1::VoteResponse* response) override {
+    NoteConnection(*context);
     raft::VoteResponse granted;
     granted.vote_granted = true;
     Encode(granted, *response);
@@ -63,12 +70,71 @@ class Granter final : public v1::RaftService::Service {
     return grpc::Status::OK;
   }
 
+  grpc::Status ForwardWrites(grpc::ServerContext* context, const v1::ForwardWritesRequest*,
+                             v1::ForwardWritesResponse*) override {
+    NoteConnection(*context);
+    return grpc::Status::OK;
+  }
+
+  // Returns the number of connections that have carried a vote or a write.
+  size_t connections() const {
+    const std::lock_guard lock(mutex_);
+    return sources_.size();
+  }
+
   std::atomic<bool> is_silent = false;
   std::atomic<int> cancelled = 0;
 
  private:
+  void NoteConnection(const grpc::ServerContext& context) {
+    const std::lock_guard lock(mutex_);
+    sources_.insert(context.peer());
+  }
+
+  mutable std::mutex mutex_;
+  std::set<std::string> sources_;
   int port_ = 0;
   std::unique_ptr<grpc::Server> server_;
+};
+
+// A port on 127.0.0.1 that completes one TCP handshake, ignores later ones, and never sends.
+class SilentPort {
+ public:
+  SilentPort() {
+    address_ = ParseNumeric("127.0.0.1", 0).value();
+    EXPECT_EQ(::bind(fd_, address_.get(), address_.size), 0);
+    EXPECT_EQ(::listen(fd_, 0), 0);
+    ::getsockname(fd_, reinterpret_cast<sockaddr*>(&address_.storage), &address_.size);
+  }
+  ~SilentPort() { ::close(fd_); }
+  SilentPort(const SilentPort&) = delete;
+  SilentPort& operator=(const SilentPort&) = delete;
+
+  const SocketAddress& address() const { return address_; }
+
+ private:
+  const int fd_ = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  SocketAddress address_;
+};
+
+// A proxy on 127.0.0.1 that answers every request with one HTTP status.
+class RefusingProxy final : private http::Handler {
+ public:
+  explicit RefusingProxy(int status) : status_(status) {
+    EXPECT_EQ(server_.Listen("127.0.0.1:0", *this), absl::OkStatus());
+    server_.Post([this] { server_.Serve({{}}); });
+  }
+
+  uint16_t port() const { return server_.port(); }
+
+ private:
+  std::unique_ptr<http::Exchange> Open(const http::Request&, http::Response& response) override {
+    http::SendText(response, status_, "refused");
+    return nullptr;
+  }
+
+  const int status_;
+  http::Server server_{{.name = "proxy"}};
 };
 
 // Shared with look-ups, which may outlive a test.
@@ -103,6 +169,14 @@ class Asker final : private PeerResponses {
     client_.Send(std::move(send));
     loop_.Flush();
     return outcome.get();
+  }
+
+  absl::Status Forward(const raft::PeerAddress& address) {
+    const auto status = std::make_shared<std::promise<absl::Status>>();
+    client_.SendWrites({{NodeId(2), Uuid()}, address}, std::make_shared<v1::ForwardWritesRequest>(),
+                       [status](const auto& response) { status->set_value(response.status()); });
+    loop_.Flush();
+    return status->get_future().get();
   }
 
   // Retries until the peer responds. Returns false if `limit` passes first.
@@ -167,6 +241,85 @@ TEST(PeerClientTest, TriesTheNextAddressOfAName) {
     return SocketAddresses{At("127.0.0.2", port)[0], At("127.0.0.3", port)[0]};
   });
   EXPECT_TRUE(IsAnswer(asker.Ask({"peer", peer.port()})));
+}
+
+SocketAddress Local(uint16_t port) { return At("127.0.0.1", port)[0]; }
+
+// Returns a resolver that finds these addresses, each with its own port.
+HostLookup::Resolver Finding(SocketAddresses found) {
+  return [found = std::move(found)](const std::string&, uint16_t) { return found; };
+}
+
+TEST(PeerClientTest, PassesAnAddressThatAcceptsAndCloses) {
+  const Granter peer("127.0.0.1");
+  const FarLink without_backend(/*target=*/0, milliseconds(0));
+  Asker asker(Finding({Local(without_backend.port()), Local(peer.port())}));
+  EXPECT_TRUE(IsAnswer(asker.Ask({"peer", 1})));
+}
+
+TEST(PeerClientTest, PassesSilentAddresses) {
+  const Granter peer("127.0.0.1");
+  const SilentPort silent;
+  Asker asker(Finding({silent.address(), silent.address(), Local(peer.port())}));
+  EXPECT_TRUE(IsAnswer(asker.Ask({"peer", 1})));
+}
+
+TEST(PeerClientTest, ALibraryChannelPassesClosingAndSilentAddresses) {
+  const Granter peer("127.0.0.1");
+  const FarLink without_backend(/*target=*/0, milliseconds(0));
+  const SilentPort silent;
+  const auto stub = v1::RaftService::NewStub(ConnectToPeer(
+      {"peer", 1},
+      {Local(without_backend.port()), silent.address(), silent.address(), Local(peer.port())},
+      ReadSteadyTime() + kRequestTimeout, *Security::None()));
+  grpc::ClientContext context;
+  context.set_deadline(std::chrono::system_clock::now() + kRequestTimeout);
+  v1::VoteResponse response;
+  EXPECT_TRUE(stub->Vote(&context, {}, &response).ok());
+}
+
+TEST(PeerClientTest, LeavesAProxyThatOnlyReportsABadGateway) {
+  const Granter peer("127.0.0.1");
+  const RefusingProxy proxy(502);
+  Asker asker(Finding({Local(proxy.port()), Local(peer.port())}));
+  EXPECT_TRUE(asker.AskUntilAnswered({"peer", 1}, seconds(30)));
+}
+
+TEST(PeerClientTest, KeepsAConnectionWhoseAddressTheNameStillHas) {
+  Granter peer("127.0.0.1");
+  const auto lookups = std::make_shared<std::atomic<int>>(0);
+  Asker asker([lookups](const std::string&, uint16_t port) {
+    return SocketAddresses{Local(port), At(fmt::format("127.0.1.{}", ++*lookups), port)[0]};
+  });
+  const raft::PeerAddress address{"peer", peer.port()};
+  peer.is_silent = true;
+  while (*lookups < 3) {  // a timeout causes a lookup
+    ASSERT_TRUE(IsAnswer(asker.Ask(address)));
+    ASSERT_FALSE(IsAnswer(asker.Ask(address, raft::FetchRequest(), milliseconds(100))));
+  }
+  EXPECT_EQ(peer.connections(), 1U);
+}
+
+TEST(PeerClientTest, ForwardedWritesHaveTheirOwnConnection) {
+  const Granter peer("127.0.0.1");
+  Asker asker(&ResolveHost);
+  for (int i = 0; i < 2; ++i) {
+    ASSERT_TRUE(IsAnswer(asker.Ask({"127.0.0.1", peer.port()})));
+    ASSERT_EQ(asker.Forward({"127.0.0.1", peer.port()}), absl::OkStatus());
+  }
+  EXPECT_EQ(peer.connections(), 2U);
+}
+
+TEST(PeerClientTest, LogsTheRefusalsOfProxies) {
+  const RefusingProxy forbidding(403);
+  const RefusingProxy limiting(413);
+  Asker asker(&ResolveHost);
+  EXPECT_EQ(asker.Forward({"127.0.0.1", forbidding.port()}).code(), absl::StatusCode::kUnavailable);
+  EXPECT_EQ(asker.Forward({"127.0.0.1", limiting.port()}).code(), absl::StatusCode::kOutOfRange);
+  for (const char* status : {"403", "413"}) {
+    EXPECT_THAT(RecentLog(/*max_bytes=*/10'000),
+                ::testing::ContainsRegex(fmt::format("ForwardWrites[^\n]* status {}", status)));
+  }
 }
 
 TEST(PeerClientTest, ANameThatDisappearsKeepsItsAddress) {
