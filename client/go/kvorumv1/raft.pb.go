@@ -604,7 +604,7 @@ type ForwardWritesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Header        *RaftRequestHeader     `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
 	Process       uint64                 `protobuf:"fixed64,2,opt,name=process,proto3" json:"process,omitempty"` // random for each start of the sender
-	Batch         int64                  `protobuf:"varint,3,opt,name=batch,proto3" json:"batch,omitempty"`      // grows within the process. A batch that was overtaken is not executed.
+	Batch         int64                  `protobuf:"varint,3,opt,name=batch,proto3" json:"batch,omitempty"`      // grows within the process. The leader executes each at most once.
 	Epoch         int32                  `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`      // only the leader of this epoch may execute the batch
 	Writes        []*TenantWrite         `protobuf:"bytes,5,rep,name=writes,proto3" json:"writes,omitempty"`
 	unknownFields protoimpl.UnknownFields
