@@ -97,6 +97,8 @@ const (
 	DataPlaneStatus_TenantProblem_CAUSE_SHARED_PORT DataPlaneStatus_TenantProblem_Cause = 5 // it is anonymous, and other tenants use its port
 	DataPlaneStatus_TenantProblem_CAUSE_HISTORY     DataPlaneStatus_TenantProblem_Cause = 6 // its history is nearly full, and holds less than five minutes
 	DataPlaneStatus_TenantProblem_CAUSE_OPEN        DataPlaneStatus_TenantProblem_Cause = 7 // strangers can write, although it has a password or a client CA
+	DataPlaneStatus_TenantProblem_CAUSE_LOCK_WAIT   DataPlaneStatus_TenantProblem_Cause = 8 // it waits for the holders of locks that a restore or an import ends
+	DataPlaneStatus_TenantProblem_CAUSE_CA_EXPIRY   DataPlaneStatus_TenantProblem_Cause = 9 // one of its client CAs expires within a week, or has expired
 )
 
 // Enum value maps for DataPlaneStatus_TenantProblem_Cause.
@@ -110,6 +112,8 @@ var (
 		5: "CAUSE_SHARED_PORT",
 		6: "CAUSE_HISTORY",
 		7: "CAUSE_OPEN",
+		8: "CAUSE_LOCK_WAIT",
+		9: "CAUSE_CA_EXPIRY",
 	}
 	DataPlaneStatus_TenantProblem_Cause_value = map[string]int32{
 		"CAUSE_UNSPECIFIED": 0,
@@ -120,6 +124,8 @@ var (
 		"CAUSE_SHARED_PORT": 5,
 		"CAUSE_HISTORY":     6,
 		"CAUSE_OPEN":        7,
+		"CAUSE_LOCK_WAIT":   8,
+		"CAUSE_CA_EXPIRY":   9,
 	}
 )
 
@@ -2424,6 +2430,7 @@ type DataPlaneStatus_TenantProblem struct {
 	Name          string                              `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Cause         DataPlaneStatus_TenantProblem_Cause `protobuf:"varint,2,opt,name=cause,proto3,enum=kvorum.v1.DataPlaneStatus_TenantProblem_Cause" json:"cause,omitempty"`
 	Percent       int64                               `protobuf:"varint,3,opt,name=percent,proto3" json:"percent,omitempty"` // of the limit
+	Seconds       int64                               `protobuf:"varint,4,opt,name=seconds,proto3" json:"seconds,omitempty"` // until the wait ends or the CA expires
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2475,6 +2482,13 @@ func (x *DataPlaneStatus_TenantProblem) GetCause() DataPlaneStatus_TenantProblem
 func (x *DataPlaneStatus_TenantProblem) GetPercent() int64 {
 	if x != nil {
 		return x.Percent
+	}
+	return 0
+}
+
+func (x *DataPlaneStatus_TenantProblem) GetSeconds() int64 {
+	if x != nil {
+		return x.Seconds
 	}
 	return 0
 }
@@ -2976,7 +2990,7 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x05cause\x18\x01 \x01(\tR\x05cause\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x120\n" +
 	"\x14empty_data_directory\x18\x03 \x01(\bR\x12emptyDataDirectory\x12,\n" +
-	"\x12other_directory_id\x18\x04 \x01(\tR\x10otherDirectoryId\"\xfc\x1d\n" +
+	"\x12other_directory_id\x18\x04 \x01(\tR\x10otherDirectoryId\"\xc0\x1e\n" +
 	"\x0fDataPlaneStatus\x12!\n" +
 	"\fbroker_count\x18\x01 \x01(\x05R\vbrokerCount\x12.\n" +
 	"\x13active_broker_count\x18\x02 \x01(\x05R\x11activeBrokerCount\x12%\n" +
@@ -3030,11 +3044,12 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x0ehistory_memory\x18\x03 \x01(\x03R\rhistoryMemory\x12(\n" +
 	"\x10memory_at_limits\x18\x04 \x01(\x03R\x0ememoryAtLimits\x12$\n" +
 	"\x0edisk_at_limits\x18\x05 \x01(\x03R\fdiskAtLimits\x12\x1b\n" +
-	"\tdisk_size\x18\x06 \x01(\x03R\bdiskSize\x1a\xa2\x02\n" +
+	"\tdisk_size\x18\x06 \x01(\x03R\bdiskSize\x1a\xe6\x02\n" +
 	"\rTenantProblem\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12D\n" +
 	"\x05cause\x18\x02 \x01(\x0e2..kvorum.v1.DataPlaneStatus.TenantProblem.CauseR\x05cause\x12\x18\n" +
-	"\apercent\x18\x03 \x01(\x03R\apercent\"\x9c\x01\n" +
+	"\apercent\x18\x03 \x01(\x03R\apercent\x12\x18\n" +
+	"\aseconds\x18\x04 \x01(\x03R\aseconds\"\xc6\x01\n" +
 	"\x05Cause\x12\x15\n" +
 	"\x11CAUSE_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fCAUSE_IMPORT\x10\x01\x12\x0e\n" +
@@ -3046,7 +3061,9 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x11CAUSE_SHARED_PORT\x10\x05\x12\x11\n" +
 	"\rCAUSE_HISTORY\x10\x06\x12\x0e\n" +
 	"\n" +
-	"CAUSE_OPEN\x10\a\x1a\x91\x01\n" +
+	"CAUSE_OPEN\x10\a\x12\x13\n" +
+	"\x0fCAUSE_LOCK_WAIT\x10\b\x12\x13\n" +
+	"\x0fCAUSE_CA_EXPIRY\x10\t\x1a\x91\x01\n" +
 	"\x12DeclinedPartitions\x12\x1b\n" +
 	"\tbroker_id\x18\x01 \x01(\x05R\bbrokerId\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12+\n" +

@@ -1663,6 +1663,135 @@ func (x *FetchSnapshotResponse) GetChunk() []byte {
 	return nil
 }
 
+type RelayCallsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The credentials that the caller has presented. The leader checks them by its own settings.
+	Address       []byte                    `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	Certificate   []byte                    `protobuf:"bytes,2,opt,name=certificate,proto3" json:"certificate,omitempty"`
+	Issuers       []byte                    `protobuf:"bytes,3,opt,name=issuers,proto3" json:"issuers,omitempty"`
+	Login         []byte                    `protobuf:"bytes,4,opt,name=login,proto3" json:"login,omitempty"`
+	Calls         []*RelayCallsRequest_Call `protobuf:"bytes,5,rep,name=calls,proto3" json:"calls,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RelayCallsRequest) Reset() {
+	*x = RelayCallsRequest{}
+	mi := &file_kvorum_v1_raft_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RelayCallsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RelayCallsRequest) ProtoMessage() {}
+
+func (x *RelayCallsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_raft_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RelayCallsRequest.ProtoReflect.Descriptor instead.
+func (*RelayCallsRequest) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *RelayCallsRequest) GetAddress() []byte {
+	if x != nil {
+		return x.Address
+	}
+	return nil
+}
+
+func (x *RelayCallsRequest) GetCertificate() []byte {
+	if x != nil {
+		return x.Certificate
+	}
+	return nil
+}
+
+func (x *RelayCallsRequest) GetIssuers() []byte {
+	if x != nil {
+		return x.Issuers
+	}
+	return nil
+}
+
+func (x *RelayCallsRequest) GetLogin() []byte {
+	if x != nil {
+		return x.Login
+	}
+	return nil
+}
+
+func (x *RelayCallsRequest) GetCalls() []*RelayCallsRequest_Call {
+	if x != nil {
+		return x.Calls
+	}
+	return nil
+}
+
+type RelayCallsResponse struct {
+	state         protoimpl.MessageState       `protogen:"open.v1"`
+	Results       []*RelayCallsResponse_Result `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`                       // in the order of the calls
+	IsRefused     bool                         `protobuf:"varint,2,opt,name=is_refused,json=isRefused,proto3" json:"is_refused,omitempty"` // the sender may not speak for the caller, so nothing was executed
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RelayCallsResponse) Reset() {
+	*x = RelayCallsResponse{}
+	mi := &file_kvorum_v1_raft_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RelayCallsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RelayCallsResponse) ProtoMessage() {}
+
+func (x *RelayCallsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_raft_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RelayCallsResponse.ProtoReflect.Descriptor instead.
+func (*RelayCallsResponse) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *RelayCallsResponse) GetResults() []*RelayCallsResponse_Result {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
+func (x *RelayCallsResponse) GetIsRefused() bool {
+	if x != nil {
+		return x.IsRefused
+	}
+	return false
+}
+
 type UpdateRaftVoterRequest struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	Header             *RaftRequestHeader     `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"` // the sender is the voter
@@ -1675,7 +1804,7 @@ type UpdateRaftVoterRequest struct {
 
 func (x *UpdateRaftVoterRequest) Reset() {
 	*x = UpdateRaftVoterRequest{}
-	mi := &file_kvorum_v1_raft_proto_msgTypes[20]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1687,7 +1816,7 @@ func (x *UpdateRaftVoterRequest) String() string {
 func (*UpdateRaftVoterRequest) ProtoMessage() {}
 
 func (x *UpdateRaftVoterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_raft_proto_msgTypes[20]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1700,7 +1829,7 @@ func (x *UpdateRaftVoterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRaftVoterRequest.ProtoReflect.Descriptor instead.
 func (*UpdateRaftVoterRequest) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{20}
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *UpdateRaftVoterRequest) GetHeader() *RaftRequestHeader {
@@ -1741,7 +1870,7 @@ type UpdateRaftVoterResponse struct {
 
 func (x *UpdateRaftVoterResponse) Reset() {
 	*x = UpdateRaftVoterResponse{}
-	mi := &file_kvorum_v1_raft_proto_msgTypes[21]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1753,7 +1882,7 @@ func (x *UpdateRaftVoterResponse) String() string {
 func (*UpdateRaftVoterResponse) ProtoMessage() {}
 
 func (x *UpdateRaftVoterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_raft_proto_msgTypes[21]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1766,7 +1895,7 @@ func (x *UpdateRaftVoterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRaftVoterResponse.ProtoReflect.Descriptor instead.
 func (*UpdateRaftVoterResponse) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{21}
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *UpdateRaftVoterResponse) GetHeader() *RaftResponseHeader {
@@ -1786,7 +1915,7 @@ type EpochEnd struct {
 
 func (x *EpochEnd) Reset() {
 	*x = EpochEnd{}
-	mi := &file_kvorum_v1_raft_proto_msgTypes[22]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1798,7 +1927,7 @@ func (x *EpochEnd) String() string {
 func (*EpochEnd) ProtoMessage() {}
 
 func (x *EpochEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_raft_proto_msgTypes[22]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1811,7 +1940,7 @@ func (x *EpochEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EpochEnd.ProtoReflect.Descriptor instead.
 func (*EpochEnd) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{22}
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *EpochEnd) GetEpoch() int32 {
@@ -1841,7 +1970,7 @@ type ReadBarrierRequest_Renewal struct {
 
 func (x *ReadBarrierRequest_Renewal) Reset() {
 	*x = ReadBarrierRequest_Renewal{}
-	mi := &file_kvorum_v1_raft_proto_msgTypes[23]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1853,7 +1982,7 @@ func (x *ReadBarrierRequest_Renewal) String() string {
 func (*ReadBarrierRequest_Renewal) ProtoMessage() {}
 
 func (x *ReadBarrierRequest_Renewal) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_raft_proto_msgTypes[23]
+	mi := &file_kvorum_v1_raft_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1895,6 +2024,151 @@ func (x *ReadBarrierRequest_Renewal) GetPrincipalAlias() string {
 		return x.PrincipalAlias
 	}
 	return ""
+}
+
+type RelayCallsRequest_Call struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Method        string                 `protobuf:"bytes,1,opt,name=method,proto3" json:"method,omitempty"` // such as "EntryService/Put"
+	Request       []byte                 `protobuf:"bytes,2,opt,name=request,proto3" json:"request,omitempty"`
+	TimeoutUs     *int64                 `protobuf:"varint,3,opt,name=timeout_us,json=timeoutUs,proto3,oneof" json:"timeout_us,omitempty"` // until the caller's deadline, if it has one
+	DelayMs       uint32                 `protobuf:"varint,4,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`             // that the call has spent on the sender
+	Traceparent   []byte                 `protobuf:"bytes,5,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RelayCallsRequest_Call) Reset() {
+	*x = RelayCallsRequest_Call{}
+	mi := &file_kvorum_v1_raft_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RelayCallsRequest_Call) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RelayCallsRequest_Call) ProtoMessage() {}
+
+func (x *RelayCallsRequest_Call) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_raft_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RelayCallsRequest_Call.ProtoReflect.Descriptor instead.
+func (*RelayCallsRequest_Call) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{20, 0}
+}
+
+func (x *RelayCallsRequest_Call) GetMethod() string {
+	if x != nil {
+		return x.Method
+	}
+	return ""
+}
+
+func (x *RelayCallsRequest_Call) GetRequest() []byte {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+func (x *RelayCallsRequest_Call) GetTimeoutUs() int64 {
+	if x != nil && x.TimeoutUs != nil {
+		return *x.TimeoutUs
+	}
+	return 0
+}
+
+func (x *RelayCallsRequest_Call) GetDelayMs() uint32 {
+	if x != nil {
+		return x.DelayMs
+	}
+	return 0
+}
+
+func (x *RelayCallsRequest_Call) GetTraceparent() []byte {
+	if x != nil {
+		return x.Traceparent
+	}
+	return nil
+}
+
+// A response, or else the parts of a gRPC status.
+type RelayCallsResponse_Result struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Response      []byte                 `protobuf:"bytes,1,opt,name=response,proto3" json:"response,omitempty"`
+	Code          int32                  `protobuf:"varint,2,opt,name=code,proto3" json:"code,omitempty"`
+	Message       []byte                 `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
+	Details       []byte                 `protobuf:"bytes,4,opt,name=details,proto3" json:"details,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RelayCallsResponse_Result) Reset() {
+	*x = RelayCallsResponse_Result{}
+	mi := &file_kvorum_v1_raft_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RelayCallsResponse_Result) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RelayCallsResponse_Result) ProtoMessage() {}
+
+func (x *RelayCallsResponse_Result) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_raft_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RelayCallsResponse_Result.ProtoReflect.Descriptor instead.
+func (*RelayCallsResponse_Result) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_raft_proto_rawDescGZIP(), []int{21, 0}
+}
+
+func (x *RelayCallsResponse_Result) GetResponse() []byte {
+	if x != nil {
+		return x.Response
+	}
+	return nil
+}
+
+func (x *RelayCallsResponse_Result) GetCode() int32 {
+	if x != nil {
+		return x.Code
+	}
+	return 0
+}
+
+func (x *RelayCallsResponse_Result) GetMessage() []byte {
+	if x != nil {
+		return x.Message
+	}
+	return nil
+}
+
+func (x *RelayCallsResponse_Result) GetDetails() []byte {
+	if x != nil {
+		return x.Details
+	}
+	return nil
 }
 
 var File_kvorum_v1_raft_proto protoreflect.FileDescriptor
@@ -2050,7 +2324,30 @@ const file_kvorum_v1_raft_proto_rawDesc = "" +
 	"snapshotId\x12\x1a\n" +
 	"\bposition\x18\x03 \x01(\x03R\bposition\x12\x1a\n" +
 	"\bmanifest\x18\x04 \x01(\fR\bmanifest\x12\x14\n" +
-	"\x05chunk\x18\x05 \x01(\fR\x05chunk\"\xa8\x01\n" +
+	"\x05chunk\x18\x05 \x01(\fR\x05chunk\"\xe3\x02\n" +
+	"\x11RelayCallsRequest\x12\x18\n" +
+	"\aaddress\x18\x01 \x01(\fR\aaddress\x12 \n" +
+	"\vcertificate\x18\x02 \x01(\fR\vcertificate\x12\x18\n" +
+	"\aissuers\x18\x03 \x01(\fR\aissuers\x12\x14\n" +
+	"\x05login\x18\x04 \x01(\fR\x05login\x127\n" +
+	"\x05calls\x18\x05 \x03(\v2!.kvorum.v1.RelayCallsRequest.CallR\x05calls\x1a\xa8\x01\n" +
+	"\x04Call\x12\x16\n" +
+	"\x06method\x18\x01 \x01(\tR\x06method\x12\x18\n" +
+	"\arequest\x18\x02 \x01(\fR\arequest\x12\"\n" +
+	"\n" +
+	"timeout_us\x18\x03 \x01(\x03H\x00R\ttimeoutUs\x88\x01\x01\x12\x19\n" +
+	"\bdelay_ms\x18\x04 \x01(\rR\adelayMs\x12 \n" +
+	"\vtraceparent\x18\x05 \x01(\fR\vtraceparentB\r\n" +
+	"\v_timeout_us\"\xe1\x01\n" +
+	"\x12RelayCallsResponse\x12>\n" +
+	"\aresults\x18\x01 \x03(\v2$.kvorum.v1.RelayCallsResponse.ResultR\aresults\x12\x1d\n" +
+	"\n" +
+	"is_refused\x18\x02 \x01(\bR\tisRefused\x1al\n" +
+	"\x06Result\x12\x1a\n" +
+	"\bresponse\x18\x01 \x01(\fR\bresponse\x12\x12\n" +
+	"\x04code\x18\x02 \x01(\x05R\x04code\x12\x18\n" +
+	"\amessage\x18\x03 \x01(\fR\amessage\x12\x18\n" +
+	"\adetails\x18\x04 \x01(\fR\adetails\"\xa8\x01\n" +
 	"\x16UpdateRaftVoterRequest\x124\n" +
 	"\x06header\x18\x01 \x01(\v2\x1c.kvorum.v1.RaftRequestHeaderR\x06header\x120\n" +
 	"\x14current_leader_epoch\x18\x02 \x01(\x05R\x12currentLeaderEpoch\x12\x12\n" +
@@ -2080,7 +2377,7 @@ const file_kvorum_v1_raft_proto_rawDesc = "" +
 	"\x18RAFT_ERROR_OTHER_PROCESS\x10\r\x12\x15\n" +
 	"\x11RAFT_ERROR_CLONED\x10\x0e\x12\x17\n" +
 	"\x13RAFT_ERROR_PUT_BACK\x10\x0f\x12\x1c\n" +
-	"\x18RAFT_ERROR_OTHER_HISTORY\x10\x102\xc6\x05\n" +
+	"\x18RAFT_ERROR_OTHER_HISTORY\x10\x102\x99\x06\n" +
 	"\vRaftService\x12?\n" +
 	"\x04Vote\x12\x16.kvorum.v1.VoteRequest\x1a\x17.kvorum.v1.VoteResponse\"\x06\xda\xe2\x18\x02\b\x05\x12c\n" +
 	"\x10BeginQuorumEpoch\x12\".kvorum.v1.BeginQuorumEpochRequest\x1a#.kvorum.v1.BeginQuorumEpochResponse\"\x06\xda\xe2\x18\x02\b\x05\x12]\n" +
@@ -2088,7 +2385,9 @@ const file_kvorum_v1_raft_proto_rawDesc = "" +
 	"\x05Fetch\x12\x17.kvorum.v1.FetchRequest\x1a\x18.kvorum.v1.FetchResponse\"\x06\xda\xe2\x18\x02\b\x05\x12Z\n" +
 	"\rFetchSnapshot\x12\x1f.kvorum.v1.FetchSnapshotRequest\x1a .kvorum.v1.FetchSnapshotResponse\"\x06\xda\xe2\x18\x02\b\x05\x12T\n" +
 	"\vReadBarrier\x12\x1d.kvorum.v1.ReadBarrierRequest\x1a\x1e.kvorum.v1.ReadBarrierResponse\"\x06\xda\xe2\x18\x02\b\x05\x12Z\n" +
-	"\rForwardWrites\x12\x1f.kvorum.v1.ForwardWritesRequest\x1a .kvorum.v1.ForwardWritesResponse\"\x06\xda\xe2\x18\x02\b\x05\x12`\n" +
+	"\rForwardWrites\x12\x1f.kvorum.v1.ForwardWritesRequest\x1a .kvorum.v1.ForwardWritesResponse\"\x06\xda\xe2\x18\x02\b\x05\x12Q\n" +
+	"\n" +
+	"RelayCalls\x12\x1c.kvorum.v1.RelayCallsRequest\x1a\x1d.kvorum.v1.RelayCallsResponse\"\x06\xda\xe2\x18\x02\b\x05\x12`\n" +
 	"\x0fUpdateRaftVoter\x12!.kvorum.v1.UpdateRaftVoterRequest\x1a\".kvorum.v1.UpdateRaftVoterResponse\"\x06\xda\xe2\x18\x02\b\x05B1\n" +
 	"\tkvorum.v1B\x04RaftZ\x12kvorum/v1;kvorumv1\xaa\x02\tKvorum.V1b\x06proto3"
 
@@ -2105,7 +2404,7 @@ func file_kvorum_v1_raft_proto_rawDescGZIP() []byte {
 }
 
 var file_kvorum_v1_raft_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_kvorum_v1_raft_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_kvorum_v1_raft_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_kvorum_v1_raft_proto_goTypes = []any{
 	(RaftError)(0),                     // 0: kvorum.v1.RaftError
 	(*ReplicaKey)(nil),                 // 1: kvorum.v1.ReplicaKey
@@ -2128,35 +2427,39 @@ var file_kvorum_v1_raft_proto_goTypes = []any{
 	(*SnapshotId)(nil),                 // 18: kvorum.v1.SnapshotId
 	(*FetchSnapshotRequest)(nil),       // 19: kvorum.v1.FetchSnapshotRequest
 	(*FetchSnapshotResponse)(nil),      // 20: kvorum.v1.FetchSnapshotResponse
-	(*UpdateRaftVoterRequest)(nil),     // 21: kvorum.v1.UpdateRaftVoterRequest
-	(*UpdateRaftVoterResponse)(nil),    // 22: kvorum.v1.UpdateRaftVoterResponse
-	(*EpochEnd)(nil),                   // 23: kvorum.v1.EpochEnd
-	(*ReadBarrierRequest_Renewal)(nil), // 24: kvorum.v1.ReadBarrierRequest.Renewal
-	(*Endpoint)(nil),                   // 25: kvorum.v1.Endpoint
-	(*LeaseQuery)(nil),                 // 26: kvorum.v1.LeaseQuery
-	(*ItemStatus)(nil),                 // 27: kvorum.v1.ItemStatus
-	(*LeaseAnswer)(nil),                // 28: kvorum.v1.LeaseAnswer
-	(*TenantWrite)(nil),                // 29: kvorum.v1.TenantWrite
-	(*TenantWriteResult)(nil),          // 30: kvorum.v1.TenantWriteResult
-	(DiskState)(0),                     // 31: kvorum.v1.DiskState
+	(*RelayCallsRequest)(nil),          // 21: kvorum.v1.RelayCallsRequest
+	(*RelayCallsResponse)(nil),         // 22: kvorum.v1.RelayCallsResponse
+	(*UpdateRaftVoterRequest)(nil),     // 23: kvorum.v1.UpdateRaftVoterRequest
+	(*UpdateRaftVoterResponse)(nil),    // 24: kvorum.v1.UpdateRaftVoterResponse
+	(*EpochEnd)(nil),                   // 25: kvorum.v1.EpochEnd
+	(*ReadBarrierRequest_Renewal)(nil), // 26: kvorum.v1.ReadBarrierRequest.Renewal
+	(*RelayCallsRequest_Call)(nil),     // 27: kvorum.v1.RelayCallsRequest.Call
+	(*RelayCallsResponse_Result)(nil),  // 28: kvorum.v1.RelayCallsResponse.Result
+	(*Endpoint)(nil),                   // 29: kvorum.v1.Endpoint
+	(*LeaseQuery)(nil),                 // 30: kvorum.v1.LeaseQuery
+	(*ItemStatus)(nil),                 // 31: kvorum.v1.ItemStatus
+	(*LeaseAnswer)(nil),                // 32: kvorum.v1.LeaseAnswer
+	(*TenantWrite)(nil),                // 33: kvorum.v1.TenantWrite
+	(*TenantWriteResult)(nil),          // 34: kvorum.v1.TenantWriteResult
+	(DiskState)(0),                     // 35: kvorum.v1.DiskState
 }
 var file_kvorum_v1_raft_proto_depIdxs = []int32{
 	1,  // 0: kvorum.v1.RaftRequestHeader.sender:type_name -> kvorum.v1.ReplicaKey
 	1,  // 1: kvorum.v1.RaftRequestHeader.receiver:type_name -> kvorum.v1.ReplicaKey
-	25, // 2: kvorum.v1.RaftRequestHeader.kafka_endpoint:type_name -> kvorum.v1.Endpoint
+	29, // 2: kvorum.v1.RaftRequestHeader.kafka_endpoint:type_name -> kvorum.v1.Endpoint
 	18, // 3: kvorum.v1.RaftRequestHeader.committed:type_name -> kvorum.v1.SnapshotId
 	0,  // 4: kvorum.v1.RaftResponseHeader.error:type_name -> kvorum.v1.RaftError
 	8,  // 5: kvorum.v1.RaftResponseHeader.leader_address:type_name -> kvorum.v1.ControllerAddress
-	25, // 6: kvorum.v1.RaftResponseHeader.kafka_endpoint:type_name -> kvorum.v1.Endpoint
+	29, // 6: kvorum.v1.RaftResponseHeader.kafka_endpoint:type_name -> kvorum.v1.Endpoint
 	2,  // 7: kvorum.v1.ReadBarrierRequest.header:type_name -> kvorum.v1.RaftRequestHeader
-	24, // 8: kvorum.v1.ReadBarrierRequest.renewal:type_name -> kvorum.v1.ReadBarrierRequest.Renewal
-	26, // 9: kvorum.v1.ReadBarrierRequest.leases:type_name -> kvorum.v1.LeaseQuery
+	26, // 8: kvorum.v1.ReadBarrierRequest.renewal:type_name -> kvorum.v1.ReadBarrierRequest.Renewal
+	30, // 9: kvorum.v1.ReadBarrierRequest.leases:type_name -> kvorum.v1.LeaseQuery
 	3,  // 10: kvorum.v1.ReadBarrierResponse.header:type_name -> kvorum.v1.RaftResponseHeader
-	27, // 11: kvorum.v1.ReadBarrierResponse.renewal:type_name -> kvorum.v1.ItemStatus
-	28, // 12: kvorum.v1.ReadBarrierResponse.leases:type_name -> kvorum.v1.LeaseAnswer
+	31, // 11: kvorum.v1.ReadBarrierResponse.renewal:type_name -> kvorum.v1.ItemStatus
+	32, // 12: kvorum.v1.ReadBarrierResponse.leases:type_name -> kvorum.v1.LeaseAnswer
 	2,  // 13: kvorum.v1.ForwardWritesRequest.header:type_name -> kvorum.v1.RaftRequestHeader
-	29, // 14: kvorum.v1.ForwardWritesRequest.writes:type_name -> kvorum.v1.TenantWrite
-	30, // 15: kvorum.v1.ForwardWritesResponse.results:type_name -> kvorum.v1.TenantWriteResult
+	33, // 14: kvorum.v1.ForwardWritesRequest.writes:type_name -> kvorum.v1.TenantWrite
+	34, // 15: kvorum.v1.ForwardWritesResponse.results:type_name -> kvorum.v1.TenantWriteResult
 	1,  // 16: kvorum.v1.ControllerAddress.key:type_name -> kvorum.v1.ReplicaKey
 	2,  // 17: kvorum.v1.VoteRequest.header:type_name -> kvorum.v1.RaftRequestHeader
 	3,  // 18: kvorum.v1.VoteResponse.header:type_name -> kvorum.v1.RaftResponseHeader
@@ -2166,38 +2469,42 @@ var file_kvorum_v1_raft_proto_depIdxs = []int32{
 	1,  // 22: kvorum.v1.EndQuorumEpochRequest.preferred_candidates:type_name -> kvorum.v1.ReplicaKey
 	3,  // 23: kvorum.v1.EndQuorumEpochResponse.header:type_name -> kvorum.v1.RaftResponseHeader
 	2,  // 24: kvorum.v1.FetchRequest.header:type_name -> kvorum.v1.RaftRequestHeader
-	31, // 25: kvorum.v1.FetchRequest.disk:type_name -> kvorum.v1.DiskState
+	35, // 25: kvorum.v1.FetchRequest.disk:type_name -> kvorum.v1.DiskState
 	16, // 26: kvorum.v1.FetchRequest.kafka_profile:type_name -> kvorum.v1.KafkaProfile
 	3,  // 27: kvorum.v1.FetchResponse.header:type_name -> kvorum.v1.RaftResponseHeader
-	23, // 28: kvorum.v1.FetchResponse.diverging_epoch:type_name -> kvorum.v1.EpochEnd
+	25, // 28: kvorum.v1.FetchResponse.diverging_epoch:type_name -> kvorum.v1.EpochEnd
 	18, // 29: kvorum.v1.FetchResponse.snapshot_id:type_name -> kvorum.v1.SnapshotId
 	2,  // 30: kvorum.v1.FetchSnapshotRequest.header:type_name -> kvorum.v1.RaftRequestHeader
 	18, // 31: kvorum.v1.FetchSnapshotRequest.snapshot_id:type_name -> kvorum.v1.SnapshotId
 	3,  // 32: kvorum.v1.FetchSnapshotResponse.header:type_name -> kvorum.v1.RaftResponseHeader
 	18, // 33: kvorum.v1.FetchSnapshotResponse.snapshot_id:type_name -> kvorum.v1.SnapshotId
-	2,  // 34: kvorum.v1.UpdateRaftVoterRequest.header:type_name -> kvorum.v1.RaftRequestHeader
-	3,  // 35: kvorum.v1.UpdateRaftVoterResponse.header:type_name -> kvorum.v1.RaftResponseHeader
-	9,  // 36: kvorum.v1.RaftService.Vote:input_type -> kvorum.v1.VoteRequest
-	11, // 37: kvorum.v1.RaftService.BeginQuorumEpoch:input_type -> kvorum.v1.BeginQuorumEpochRequest
-	13, // 38: kvorum.v1.RaftService.EndQuorumEpoch:input_type -> kvorum.v1.EndQuorumEpochRequest
-	15, // 39: kvorum.v1.RaftService.Fetch:input_type -> kvorum.v1.FetchRequest
-	19, // 40: kvorum.v1.RaftService.FetchSnapshot:input_type -> kvorum.v1.FetchSnapshotRequest
-	4,  // 41: kvorum.v1.RaftService.ReadBarrier:input_type -> kvorum.v1.ReadBarrierRequest
-	6,  // 42: kvorum.v1.RaftService.ForwardWrites:input_type -> kvorum.v1.ForwardWritesRequest
-	21, // 43: kvorum.v1.RaftService.UpdateRaftVoter:input_type -> kvorum.v1.UpdateRaftVoterRequest
-	10, // 44: kvorum.v1.RaftService.Vote:output_type -> kvorum.v1.VoteResponse
-	12, // 45: kvorum.v1.RaftService.BeginQuorumEpoch:output_type -> kvorum.v1.BeginQuorumEpochResponse
-	14, // 46: kvorum.v1.RaftService.EndQuorumEpoch:output_type -> kvorum.v1.EndQuorumEpochResponse
-	17, // 47: kvorum.v1.RaftService.Fetch:output_type -> kvorum.v1.FetchResponse
-	20, // 48: kvorum.v1.RaftService.FetchSnapshot:output_type -> kvorum.v1.FetchSnapshotResponse
-	5,  // 49: kvorum.v1.RaftService.ReadBarrier:output_type -> kvorum.v1.ReadBarrierResponse
-	7,  // 50: kvorum.v1.RaftService.ForwardWrites:output_type -> kvorum.v1.ForwardWritesResponse
-	22, // 51: kvorum.v1.RaftService.UpdateRaftVoter:output_type -> kvorum.v1.UpdateRaftVoterResponse
-	44, // [44:52] is the sub-list for method output_type
-	36, // [36:44] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	27, // 34: kvorum.v1.RelayCallsRequest.calls:type_name -> kvorum.v1.RelayCallsRequest.Call
+	28, // 35: kvorum.v1.RelayCallsResponse.results:type_name -> kvorum.v1.RelayCallsResponse.Result
+	2,  // 36: kvorum.v1.UpdateRaftVoterRequest.header:type_name -> kvorum.v1.RaftRequestHeader
+	3,  // 37: kvorum.v1.UpdateRaftVoterResponse.header:type_name -> kvorum.v1.RaftResponseHeader
+	9,  // 38: kvorum.v1.RaftService.Vote:input_type -> kvorum.v1.VoteRequest
+	11, // 39: kvorum.v1.RaftService.BeginQuorumEpoch:input_type -> kvorum.v1.BeginQuorumEpochRequest
+	13, // 40: kvorum.v1.RaftService.EndQuorumEpoch:input_type -> kvorum.v1.EndQuorumEpochRequest
+	15, // 41: kvorum.v1.RaftService.Fetch:input_type -> kvorum.v1.FetchRequest
+	19, // 42: kvorum.v1.RaftService.FetchSnapshot:input_type -> kvorum.v1.FetchSnapshotRequest
+	4,  // 43: kvorum.v1.RaftService.ReadBarrier:input_type -> kvorum.v1.ReadBarrierRequest
+	6,  // 44: kvorum.v1.RaftService.ForwardWrites:input_type -> kvorum.v1.ForwardWritesRequest
+	21, // 45: kvorum.v1.RaftService.RelayCalls:input_type -> kvorum.v1.RelayCallsRequest
+	23, // 46: kvorum.v1.RaftService.UpdateRaftVoter:input_type -> kvorum.v1.UpdateRaftVoterRequest
+	10, // 47: kvorum.v1.RaftService.Vote:output_type -> kvorum.v1.VoteResponse
+	12, // 48: kvorum.v1.RaftService.BeginQuorumEpoch:output_type -> kvorum.v1.BeginQuorumEpochResponse
+	14, // 49: kvorum.v1.RaftService.EndQuorumEpoch:output_type -> kvorum.v1.EndQuorumEpochResponse
+	17, // 50: kvorum.v1.RaftService.Fetch:output_type -> kvorum.v1.FetchResponse
+	20, // 51: kvorum.v1.RaftService.FetchSnapshot:output_type -> kvorum.v1.FetchSnapshotResponse
+	5,  // 52: kvorum.v1.RaftService.ReadBarrier:output_type -> kvorum.v1.ReadBarrierResponse
+	7,  // 53: kvorum.v1.RaftService.ForwardWrites:output_type -> kvorum.v1.ForwardWritesResponse
+	22, // 54: kvorum.v1.RaftService.RelayCalls:output_type -> kvorum.v1.RelayCallsResponse
+	24, // 55: kvorum.v1.RaftService.UpdateRaftVoter:output_type -> kvorum.v1.UpdateRaftVoterResponse
+	47, // [47:56] is the sub-list for method output_type
+	38, // [38:47] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_raft_proto_init() }
@@ -2211,13 +2518,14 @@ func file_kvorum_v1_raft_proto_init() {
 	file_kvorum_v1_tenant_write_proto_init()
 	file_kvorum_v1_raft_proto_msgTypes[14].OneofWrappers = []any{}
 	file_kvorum_v1_raft_proto_msgTypes[16].OneofWrappers = []any{}
+	file_kvorum_v1_raft_proto_msgTypes[26].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_raft_proto_rawDesc), len(file_kvorum_v1_raft_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   24,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -25,6 +25,7 @@ const (
 	RaftService_FetchSnapshot_FullMethodName    = "/kvorum.v1.RaftService/FetchSnapshot"
 	RaftService_ReadBarrier_FullMethodName      = "/kvorum.v1.RaftService/ReadBarrier"
 	RaftService_ForwardWrites_FullMethodName    = "/kvorum.v1.RaftService/ForwardWrites"
+	RaftService_RelayCalls_FullMethodName       = "/kvorum.v1.RaftService/RelayCalls"
 	RaftService_UpdateRaftVoter_FullMethodName  = "/kvorum.v1.RaftService/UpdateRaftVoter"
 )
 
@@ -50,6 +51,9 @@ type RaftServiceClient interface {
 	// Executes writes that reached the sender's etcd listener. The leader executes a batch at most
 	// once, so the sender repeats it unchanged after any failure.
 	ForwardWrites(ctx context.Context, in *ForwardWritesRequest, opts ...grpc.CallOption) (*ForwardWritesResponse, error)
+	// Executes small writes that one client has sent to the sender's client listener. Each is a call
+	// of its own, so the sender never repeats a batch.
+	RelayCalls(ctx context.Context, in *RelayCallsRequest, opts ...grpc.CallOption) (*RelayCallsResponse, error)
 	// Updates the sender's address in the voter set (KIP-853).
 	UpdateRaftVoter(ctx context.Context, in *UpdateRaftVoterRequest, opts ...grpc.CallOption) (*UpdateRaftVoterResponse, error)
 }
@@ -132,6 +136,16 @@ func (c *raftServiceClient) ForwardWrites(ctx context.Context, in *ForwardWrites
 	return out, nil
 }
 
+func (c *raftServiceClient) RelayCalls(ctx context.Context, in *RelayCallsRequest, opts ...grpc.CallOption) (*RelayCallsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RelayCallsResponse)
+	err := c.cc.Invoke(ctx, RaftService_RelayCalls_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *raftServiceClient) UpdateRaftVoter(ctx context.Context, in *UpdateRaftVoterRequest, opts ...grpc.CallOption) (*UpdateRaftVoterResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(UpdateRaftVoterResponse)
@@ -164,6 +178,9 @@ type RaftServiceServer interface {
 	// Executes writes that reached the sender's etcd listener. The leader executes a batch at most
 	// once, so the sender repeats it unchanged after any failure.
 	ForwardWrites(context.Context, *ForwardWritesRequest) (*ForwardWritesResponse, error)
+	// Executes small writes that one client has sent to the sender's client listener. Each is a call
+	// of its own, so the sender never repeats a batch.
+	RelayCalls(context.Context, *RelayCallsRequest) (*RelayCallsResponse, error)
 	// Updates the sender's address in the voter set (KIP-853).
 	UpdateRaftVoter(context.Context, *UpdateRaftVoterRequest) (*UpdateRaftVoterResponse, error)
 	mustEmbedUnimplementedRaftServiceServer()
@@ -196,6 +213,9 @@ func (UnimplementedRaftServiceServer) ReadBarrier(context.Context, *ReadBarrierR
 }
 func (UnimplementedRaftServiceServer) ForwardWrites(context.Context, *ForwardWritesRequest) (*ForwardWritesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ForwardWrites not implemented")
+}
+func (UnimplementedRaftServiceServer) RelayCalls(context.Context, *RelayCallsRequest) (*RelayCallsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RelayCalls not implemented")
 }
 func (UnimplementedRaftServiceServer) UpdateRaftVoter(context.Context, *UpdateRaftVoterRequest) (*UpdateRaftVoterResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method UpdateRaftVoter not implemented")
@@ -347,6 +367,24 @@ func _RaftService_ForwardWrites_Handler(srv interface{}, ctx context.Context, de
 	return interceptor(ctx, in, info, handler)
 }
 
+func _RaftService_RelayCalls_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RelayCallsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RaftServiceServer).RelayCalls(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: RaftService_RelayCalls_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RaftServiceServer).RelayCalls(ctx, req.(*RelayCallsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _RaftService_UpdateRaftVoter_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(UpdateRaftVoterRequest)
 	if err := dec(in); err != nil {
@@ -399,6 +437,10 @@ var RaftService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ForwardWrites",
 			Handler:    _RaftService_ForwardWrites_Handler,
+		},
+		{
+			MethodName: "RelayCalls",
+			Handler:    _RaftService_RelayCalls_Handler,
 		},
 		{
 			MethodName: "UpdateRaftVoter",

@@ -767,6 +767,7 @@ type MetadataRecord struct {
 	//	*MetadataRecord_TenantContent
 	//	*MetadataRecord_TenantPurge
 	//	*MetadataRecord_EtcdMember
+	//	*MetadataRecord_VacatedPort
 	Record        isMetadataRecord_Record `protobuf_oneof:"record"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1250,6 +1251,15 @@ func (x *MetadataRecord) GetEtcdMember() *EtcdMemberRecord {
 	return nil
 }
 
+func (x *MetadataRecord) GetVacatedPort() *VacatedPortRecord {
+	if x != nil {
+		if x, ok := x.Record.(*MetadataRecord_VacatedPort); ok {
+			return x.VacatedPort
+		}
+	}
+	return nil
+}
+
 type isMetadataRecord_Record interface {
 	isMetadataRecord_Record()
 }
@@ -1452,6 +1462,10 @@ type MetadataRecord_EtcdMember struct {
 	EtcdMember *EtcdMemberRecord `protobuf:"bytes,88,opt,name=etcd_member,json=etcdMember,proto3,oneof"`
 }
 
+type MetadataRecord_VacatedPort struct {
+	VacatedPort *VacatedPortRecord `protobuf:"bytes,89,opt,name=vacated_port,json=vacatedPort,proto3,oneof"`
+}
+
 func (*MetadataRecord_NoOp) isMetadataRecord_Record() {}
 
 func (*MetadataRecord_RegisterBroker) isMetadataRecord_Record() {}
@@ -1549,6 +1563,8 @@ func (*MetadataRecord_TenantContent) isMetadataRecord_Record() {}
 func (*MetadataRecord_TenantPurge) isMetadataRecord_Record() {}
 
 func (*MetadataRecord_EtcdMember) isMetadataRecord_Record() {}
+
+func (*MetadataRecord_VacatedPort) isMetadataRecord_Record() {}
 
 // The payload of a data batch, which is one commit. `records` has the same field number as in
 // Commit and SnapshotChunk, so its bytes are streamed unchanged after a header. Private records
@@ -5394,7 +5410,7 @@ type TenantRecord struct {
 	state               protoimpl.MessageState `protogen:"open.v1"`
 	Id                  uint64                 `protobuf:"fixed64,1,opt,name=id,proto3" json:"id,omitempty"` // random; never 0
 	Name                string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Secret              []byte                 `protobuf:"bytes,3,opt,name=secret,proto3" json:"secret,omitempty"` // signs the tokens
+	Secret              []byte                 `protobuf:"bytes,3,opt,name=secret,proto3" json:"secret,omitempty"` // signs the tokens; from level 13, a backup omits it
 	State               TenantState            `protobuf:"varint,4,opt,name=state,proto3,enum=kvorum.v1.TenantState" json:"state,omitempty"`
 	MaxBytes            int64                  `protobuf:"varint,5,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
 	MaxHistoryBytes     int64                  `protobuf:"varint,6,opt,name=max_history_bytes,json=maxHistoryBytes,proto3" json:"max_history_bytes,omitempty"`
@@ -5414,6 +5430,9 @@ type TenantRecord struct {
 	Roles               []*TenantRole          `protobuf:"bytes,20,rep,name=roles,proto3" json:"roles,omitempty"`                                                         // sorted by name
 	AuthChanges         int64                  `protobuf:"varint,21,opt,name=auth_changes,json=authChanges,proto3" json:"auth_changes,omitempty"`                         // counts the changes through etcd's Auth service
 	KeepHistoryMs       *int64                 `protobuf:"varint,22,opt,name=keep_history_ms,json=keepHistoryMs,proto3,oneof" json:"keep_history_ms,omitempty"`           // see TenantLimits; absent for the default
+	// These two need level 13.
+	IsOpenConfirmed     bool  `protobuf:"varint,23,opt,name=is_open_confirmed,json=isOpenConfirmed,proto3" json:"is_open_confirmed,omitempty"`             // the operator wants strangers to write beside credentials
+	LongestLeaseSeconds int64 `protobuf:"varint,24,opt,name=longest_lease_seconds,json=longestLeaseSeconds,proto3" json:"longest_lease_seconds,omitempty"` // of all leases of up to five minutes that it has granted
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -5598,6 +5617,20 @@ func (x *TenantRecord) GetAuthChanges() int64 {
 func (x *TenantRecord) GetKeepHistoryMs() int64 {
 	if x != nil && x.KeepHistoryMs != nil {
 		return *x.KeepHistoryMs
+	}
+	return 0
+}
+
+func (x *TenantRecord) GetIsOpenConfirmed() bool {
+	if x != nil {
+		return x.IsOpenConfirmed
+	}
+	return false
+}
+
+func (x *TenantRecord) GetLongestLeaseSeconds() int64 {
+	if x != nil {
+		return x.LongestLeaseSeconds
 	}
 	return 0
 }
@@ -5828,6 +5861,7 @@ type TenantLeaseRecord struct {
 	TenantId      uint64                 `protobuf:"fixed64,1,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"` // not set inside another message
 	LeaseId       int64                  `protobuf:"varint,2,opt,name=lease_id,json=leaseId,proto3" json:"lease_id,omitempty"`
 	TtlSeconds    int64                  `protobuf:"varint,3,opt,name=ttl_seconds,json=ttlSeconds,proto3" json:"ttl_seconds,omitempty"`
+	IsLongest     bool                   `protobuf:"varint,4,opt,name=is_longest,json=isLongest,proto3" json:"is_longest,omitempty"` // from level 13; sets the tenant's `longest_lease_seconds`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5881,6 +5915,13 @@ func (x *TenantLeaseRecord) GetTtlSeconds() int64 {
 		return x.TtlSeconds
 	}
 	return 0
+}
+
+func (x *TenantLeaseRecord) GetIsLongest() bool {
+	if x != nil {
+		return x.IsLongest
+	}
+	return false
 }
 
 // Raises the bounds of a tenant's history. See TenantRecord.
@@ -6261,6 +6302,68 @@ func (x *EtcdMemberRecord) GetPortOffset() int32 {
 	return 0
 }
 
+// From level 13. A tenant with credentials has left a port, which its clients may still use. The
+// port is forgotten when another tenant's clients can use it.
+type VacatedPortRecord struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Port          int32                  `protobuf:"varint,1,opt,name=port,proto3" json:"port,omitempty"` // -1 for the main port, whether it was shared or not
+	TenantId      uint64                 `protobuf:"fixed64,2,opt,name=tenant_id,json=tenantId,proto3" json:"tenant_id,omitempty"`
+	TenantName    string                 `protobuf:"bytes,3,opt,name=tenant_name,json=tenantName,proto3" json:"tenant_name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *VacatedPortRecord) Reset() {
+	*x = VacatedPortRecord{}
+	mi := &file_kvorum_v1_record_proto_msgTypes[63]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *VacatedPortRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*VacatedPortRecord) ProtoMessage() {}
+
+func (x *VacatedPortRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_kvorum_v1_record_proto_msgTypes[63]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use VacatedPortRecord.ProtoReflect.Descriptor instead.
+func (*VacatedPortRecord) Descriptor() ([]byte, []int) {
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{63}
+}
+
+func (x *VacatedPortRecord) GetPort() int32 {
+	if x != nil {
+		return x.Port
+	}
+	return 0
+}
+
+func (x *VacatedPortRecord) GetTenantId() uint64 {
+	if x != nil {
+		return x.TenantId
+	}
+	return 0
+}
+
+func (x *VacatedPortRecord) GetTenantName() string {
+	if x != nil {
+		return x.TenantName
+	}
+	return ""
+}
+
 // The result of a forwarded write, from which the receiving member builds the response.
 type TenantOutcome struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -6278,7 +6381,7 @@ type TenantOutcome struct {
 
 func (x *TenantOutcome) Reset() {
 	*x = TenantOutcome{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[63]
+	mi := &file_kvorum_v1_record_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6290,7 +6393,7 @@ func (x *TenantOutcome) String() string {
 func (*TenantOutcome) ProtoMessage() {}
 
 func (x *TenantOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[63]
+	mi := &file_kvorum_v1_record_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6303,7 +6406,7 @@ func (x *TenantOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TenantOutcome.ProtoReflect.Descriptor instead.
 func (*TenantOutcome) Descriptor() ([]byte, []int) {
-	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{63}
+	return file_kvorum_v1_record_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *TenantOutcome) GetProcess() uint64 {
@@ -6354,7 +6457,7 @@ type ExpireRequestsRecord_Eviction struct {
 
 func (x *ExpireRequestsRecord_Eviction) Reset() {
 	*x = ExpireRequestsRecord_Eviction{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[65]
+	mi := &file_kvorum_v1_record_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6366,7 +6469,7 @@ func (x *ExpireRequestsRecord_Eviction) String() string {
 func (*ExpireRequestsRecord_Eviction) ProtoMessage() {}
 
 func (x *ExpireRequestsRecord_Eviction) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[65]
+	mi := &file_kvorum_v1_record_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6415,7 +6518,7 @@ type ClaimsRecord_Grants struct {
 
 func (x *ClaimsRecord_Grants) Reset() {
 	*x = ClaimsRecord_Grants{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[66]
+	mi := &file_kvorum_v1_record_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6427,7 +6530,7 @@ func (x *ClaimsRecord_Grants) String() string {
 func (*ClaimsRecord_Grants) ProtoMessage() {}
 
 func (x *ClaimsRecord_Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[66]
+	mi := &file_kvorum_v1_record_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6484,7 +6587,7 @@ type KafkaHistoryRecord_Refusal struct {
 
 func (x *KafkaHistoryRecord_Refusal) Reset() {
 	*x = KafkaHistoryRecord_Refusal{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[67]
+	mi := &file_kvorum_v1_record_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6496,7 +6599,7 @@ func (x *KafkaHistoryRecord_Refusal) String() string {
 func (*KafkaHistoryRecord_Refusal) ProtoMessage() {}
 
 func (x *KafkaHistoryRecord_Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[67]
+	mi := &file_kvorum_v1_record_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6553,7 +6656,7 @@ type TopicPolicyRecord_ConfigRule struct {
 
 func (x *TopicPolicyRecord_ConfigRule) Reset() {
 	*x = TopicPolicyRecord_ConfigRule{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[68]
+	mi := &file_kvorum_v1_record_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6565,7 +6668,7 @@ func (x *TopicPolicyRecord_ConfigRule) String() string {
 func (*TopicPolicyRecord_ConfigRule) ProtoMessage() {}
 
 func (x *TopicPolicyRecord_ConfigRule) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[68]
+	mi := &file_kvorum_v1_record_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6619,7 +6722,7 @@ type StalledBrokersRecord_StalledBroker struct {
 
 func (x *StalledBrokersRecord_StalledBroker) Reset() {
 	*x = StalledBrokersRecord_StalledBroker{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[69]
+	mi := &file_kvorum_v1_record_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6631,7 +6734,7 @@ func (x *StalledBrokersRecord_StalledBroker) String() string {
 func (*StalledBrokersRecord_StalledBroker) ProtoMessage() {}
 
 func (x *StalledBrokersRecord_StalledBroker) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[69]
+	mi := &file_kvorum_v1_record_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6670,7 +6773,7 @@ type BalanceSettings_Topics struct {
 
 func (x *BalanceSettings_Topics) Reset() {
 	*x = BalanceSettings_Topics{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[70]
+	mi := &file_kvorum_v1_record_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6682,7 +6785,7 @@ func (x *BalanceSettings_Topics) String() string {
 func (*BalanceSettings_Topics) ProtoMessage() {}
 
 func (x *BalanceSettings_Topics) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[70]
+	mi := &file_kvorum_v1_record_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6715,7 +6818,7 @@ type BalanceRecord_Removal struct {
 
 func (x *BalanceRecord_Removal) Reset() {
 	*x = BalanceRecord_Removal{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[71]
+	mi := &file_kvorum_v1_record_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6727,7 +6830,7 @@ func (x *BalanceRecord_Removal) String() string {
 func (*BalanceRecord_Removal) ProtoMessage() {}
 
 func (x *BalanceRecord_Removal) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[71]
+	mi := &file_kvorum_v1_record_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6768,7 +6871,7 @@ type BalanceRecord_Factor struct {
 
 func (x *BalanceRecord_Factor) Reset() {
 	*x = BalanceRecord_Factor{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[72]
+	mi := &file_kvorum_v1_record_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6780,7 +6883,7 @@ func (x *BalanceRecord_Factor) String() string {
 func (*BalanceRecord_Factor) ProtoMessage() {}
 
 func (x *BalanceRecord_Factor) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[72]
+	mi := &file_kvorum_v1_record_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6841,7 +6944,7 @@ type BalanceRecord_Move struct {
 
 func (x *BalanceRecord_Move) Reset() {
 	*x = BalanceRecord_Move{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[73]
+	mi := &file_kvorum_v1_record_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6853,7 +6956,7 @@ func (x *BalanceRecord_Move) String() string {
 func (*BalanceRecord_Move) ProtoMessage() {}
 
 func (x *BalanceRecord_Move) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[73]
+	mi := &file_kvorum_v1_record_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6962,14 +7065,16 @@ type TenantBinding_Password struct {
 	Bcrypt     []byte                 `protobuf:"bytes,4,opt,name=bcrypt,proto3" json:"bcrypt,omitempty"`                        // a hash from etcd, in place of the fields above
 	// If not 0, the streams that were opened under the password with this version continue. It is
 	// set by etcd's Auth service.
-	FirstVersion  uint64 `protobuf:"fixed64,5,opt,name=first_version,json=firstVersion,proto3" json:"first_version,omitempty"`
+	FirstVersion uint64 `protobuf:"fixed64,5,opt,name=first_version,json=firstVersion,proto3" json:"first_version,omitempty"`
+	// From level 13. A bcrypt hash of the same password, which only exports and snapshots use.
+	ExportHash    []byte `protobuf:"bytes,6,opt,name=export_hash,json=exportHash,proto3" json:"export_hash,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TenantBinding_Password) Reset() {
 	*x = TenantBinding_Password{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[74]
+	mi := &file_kvorum_v1_record_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6981,7 +7086,7 @@ func (x *TenantBinding_Password) String() string {
 func (*TenantBinding_Password) ProtoMessage() {}
 
 func (x *TenantBinding_Password) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[74]
+	mi := &file_kvorum_v1_record_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7032,6 +7137,13 @@ func (x *TenantBinding_Password) GetFirstVersion() uint64 {
 	return 0
 }
 
+func (x *TenantBinding_Password) GetExportHash() []byte {
+	if x != nil {
+		return x.ExportHash
+	}
+	return nil
+}
+
 type TenantRole_Permission struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -7044,7 +7156,7 @@ type TenantRole_Permission struct {
 
 func (x *TenantRole_Permission) Reset() {
 	*x = TenantRole_Permission{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[75]
+	mi := &file_kvorum_v1_record_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7056,7 +7168,7 @@ func (x *TenantRole_Permission) String() string {
 func (*TenantRole_Permission) ProtoMessage() {}
 
 func (x *TenantRole_Permission) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[75]
+	mi := &file_kvorum_v1_record_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7114,7 +7226,7 @@ type TenantRevisionRecord_Operation struct {
 
 func (x *TenantRevisionRecord_Operation) Reset() {
 	*x = TenantRevisionRecord_Operation{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[76]
+	mi := &file_kvorum_v1_record_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7126,7 +7238,7 @@ func (x *TenantRevisionRecord_Operation) String() string {
 func (*TenantRevisionRecord_Operation) ProtoMessage() {}
 
 func (x *TenantRevisionRecord_Operation) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[76]
+	mi := &file_kvorum_v1_record_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7190,7 +7302,7 @@ type TenantContentRecord_Change struct {
 
 func (x *TenantContentRecord_Change) Reset() {
 	*x = TenantContentRecord_Change{}
-	mi := &file_kvorum_v1_record_proto_msgTypes[77]
+	mi := &file_kvorum_v1_record_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7202,7 +7314,7 @@ func (x *TenantContentRecord_Change) String() string {
 func (*TenantContentRecord_Change) ProtoMessage() {}
 
 func (x *TenantContentRecord_Change) ProtoReflect() protoreflect.Message {
-	mi := &file_kvorum_v1_record_proto_msgTypes[77]
+	mi := &file_kvorum_v1_record_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7250,7 +7362,7 @@ var File_kvorum_v1_record_proto protoreflect.FileDescriptor
 
 const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\n" +
-	"\x16kvorum/v1/record.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/common.proto\"\x8b\x1b\n" +
+	"\x16kvorum/v1/record.proto\x12\tkvorum.v1\x1a\x16kvorum/v1/common.proto\"\xce\x1b\n" +
 	"\x0eMetadataRecord\x12,\n" +
 	"\x05no_op\x18\x01 \x01(\v2\x15.kvorum.v1.NoOpRecordH\x00R\x04noOp\x12J\n" +
 	"\x0fregister_broker\x18\x02 \x01(\v2\x1f.kvorum.v1.RegisterBrokerRecordH\x00R\x0eregisterBroker\x12P\n" +
@@ -7303,7 +7415,8 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\x0etenant_content\x18V \x01(\v2\x1e.kvorum.v1.TenantContentRecordH\x00R\rtenantContent\x12A\n" +
 	"\ftenant_purge\x18W \x01(\v2\x1c.kvorum.v1.TenantPurgeRecordH\x00R\vtenantPurge\x12>\n" +
 	"\vetcd_member\x18X \x01(\v2\x1b.kvorum.v1.EtcdMemberRecordH\x00R\n" +
-	"etcdMemberB\b\n" +
+	"etcdMember\x12A\n" +
+	"\fvacated_port\x18Y \x01(\v2\x1c.kvorum.v1.VacatedPortRecordH\x00R\vvacatedPortB\b\n" +
 	"\x06record\"\x8d\x01\n" +
 	"\x12RecordBatchPayload\x123\n" +
 	"\arecords\x18\x0f \x03(\v2\x19.kvorum.v1.MetadataRecordR\arecords\x12B\n" +
@@ -7698,7 +7811,7 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\x05heals\x18\n" +
 	" \x01(\bR\x05heals\x12%\n" +
 	"\x0erequested_rate\x18\v \x01(\x03R\rrequestedRate\x12\x18\n" +
-	"\astarted\x18\f \x01(\bR\astarted\"\xf6\x02\n" +
+	"\astarted\x18\f \x01(\bR\astarted\"\x97\x03\n" +
 	"\rTenantBinding\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x1b\n" +
 	"\tread_only\x18\x02 \x01(\bR\breadOnly\x12=\n" +
@@ -7706,7 +7819,7 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\n" +
 	"only_roles\x18\x04 \x01(\bR\tonlyRoles\x12\x14\n" +
 	"\x05roles\x18\x05 \x03(\tR\x05roles\x12\x19\n" +
-	"\bis_local\x18\x06 \x01(\bR\aisLocal\x1a\x9a\x01\n" +
+	"\bis_local\x18\x06 \x01(\bR\aisLocal\x1a\xbb\x01\n" +
 	"\bPassword\x12\x12\n" +
 	"\x04salt\x18\x01 \x01(\fR\x04salt\x12\x1e\n" +
 	"\n" +
@@ -7715,7 +7828,9 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\n" +
 	"stored_key\x18\x03 \x01(\fR\tstoredKey\x12\x16\n" +
 	"\x06bcrypt\x18\x04 \x01(\fR\x06bcrypt\x12#\n" +
-	"\rfirst_version\x18\x05 \x01(\x06R\ffirstVersion\"\xcf\x01\n" +
+	"\rfirst_version\x18\x05 \x01(\x06R\ffirstVersion\x12\x1f\n" +
+	"\vexport_hash\x18\x06 \x01(\fR\n" +
+	"exportHash\"\xcf\x01\n" +
 	"\n" +
 	"TenantRole\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12B\n" +
@@ -7725,7 +7840,7 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1b\n" +
 	"\trange_end\x18\x02 \x01(\fR\brangeEnd\x12\x14\n" +
 	"\x05reads\x18\x03 \x01(\bR\x05reads\x12\x16\n" +
-	"\x06writes\x18\x04 \x01(\bR\x06writes\"\x82\x06\n" +
+	"\x06writes\x18\x04 \x01(\bR\x06writes\"\xe2\x06\n" +
 	"\fTenantRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
@@ -7752,7 +7867,9 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\x14requires_certificate\x18\x13 \x01(\bR\x13requiresCertificate\x12+\n" +
 	"\x05roles\x18\x14 \x03(\v2\x15.kvorum.v1.TenantRoleR\x05roles\x12!\n" +
 	"\fauth_changes\x18\x15 \x01(\x03R\vauthChanges\x12+\n" +
-	"\x0fkeep_history_ms\x18\x16 \x01(\x03H\x00R\rkeepHistoryMs\x88\x01\x01B\x12\n" +
+	"\x0fkeep_history_ms\x18\x16 \x01(\x03H\x00R\rkeepHistoryMs\x88\x01\x01\x12*\n" +
+	"\x11is_open_confirmed\x18\x17 \x01(\bR\x0fisOpenConfirmed\x122\n" +
+	"\x15longest_lease_seconds\x18\x18 \x01(\x03R\x13longestLeaseSecondsB\x12\n" +
 	"\x10_keep_history_ms\"E\n" +
 	"\x12RemoveTenantRecord\x12\x1b\n" +
 	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x12\x12\n" +
@@ -7779,12 +7896,14 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\x05lease\x18\x03 \x01(\x03R\x05lease\x12\x1f\n" +
 	"\vis_deletion\x18\x04 \x01(\bR\n" +
 	"isDeletion\x12\x1b\n" +
-	"\trange_end\x18\x05 \x01(\fR\brangeEnd\"l\n" +
+	"\trange_end\x18\x05 \x01(\fR\brangeEnd\"\x8b\x01\n" +
 	"\x11TenantLeaseRecord\x12\x1b\n" +
 	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x12\x19\n" +
 	"\blease_id\x18\x02 \x01(\x03R\aleaseId\x12\x1f\n" +
 	"\vttl_seconds\x18\x03 \x01(\x03R\n" +
-	"ttlSeconds\"\x8a\x01\n" +
+	"ttlSeconds\x12\x1d\n" +
+	"\n" +
+	"is_longest\x18\x04 \x01(\bR\tisLongest\"\x8a\x01\n" +
 	"\x16TenantCompactionRecord\x12\x1b\n" +
 	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x12\x1c\n" +
 	"\tcompacted\x18\x02 \x01(\x03R\tcompacted\x12\x18\n" +
@@ -7821,7 +7940,12 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\x03url\x18\x02 \x01(\tR\x03url\x12$\n" +
 	"\vport_offset\x18\x03 \x01(\x05H\x00R\n" +
 	"portOffset\x88\x01\x01B\x0e\n" +
-	"\f_port_offset\"\x87\x01\n" +
+	"\f_port_offset\"e\n" +
+	"\x11VacatedPortRecord\x12\x12\n" +
+	"\x04port\x18\x01 \x01(\x05R\x04port\x12\x1b\n" +
+	"\ttenant_id\x18\x02 \x01(\x06R\btenantId\x12\x1f\n" +
+	"\vtenant_name\x18\x03 \x01(\tR\n" +
+	"tenantName\"\x87\x01\n" +
 	"\rTenantOutcome\x12\x18\n" +
 	"\aprocess\x18\x01 \x01(\x06R\aprocess\x12\x14\n" +
 	"\x05batch\x18\x02 \x01(\x03R\x05batch\x12\x14\n" +
@@ -7906,7 +8030,7 @@ func file_kvorum_v1_record_proto_rawDescGZIP() []byte {
 }
 
 var file_kvorum_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
-var file_kvorum_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 78)
+var file_kvorum_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 79)
 var file_kvorum_v1_record_proto_goTypes = []any{
 	(LeaderRecoveryState)(0),                   // 0: kvorum.v1.LeaderRecoveryState
 	(ConfigResourceType)(0),                    // 1: kvorum.v1.ConfigResourceType
@@ -7983,25 +8107,26 @@ var file_kvorum_v1_record_proto_goTypes = []any{
 	(*TenantContentRecord)(nil),                // 72: kvorum.v1.TenantContentRecord
 	(*TenantPurgeRecord)(nil),                  // 73: kvorum.v1.TenantPurgeRecord
 	(*EtcdMemberRecord)(nil),                   // 74: kvorum.v1.EtcdMemberRecord
-	(*TenantOutcome)(nil),                      // 75: kvorum.v1.TenantOutcome
-	nil,                                        // 76: kvorum.v1.StoredError.FactsEntry
-	(*ExpireRequestsRecord_Eviction)(nil),      // 77: kvorum.v1.ExpireRequestsRecord.Eviction
-	(*ClaimsRecord_Grants)(nil),                // 78: kvorum.v1.ClaimsRecord.Grants
-	(*KafkaHistoryRecord_Refusal)(nil),         // 79: kvorum.v1.KafkaHistoryRecord.Refusal
-	(*TopicPolicyRecord_ConfigRule)(nil),       // 80: kvorum.v1.TopicPolicyRecord.ConfigRule
-	(*StalledBrokersRecord_StalledBroker)(nil), // 81: kvorum.v1.StalledBrokersRecord.StalledBroker
-	(*BalanceSettings_Topics)(nil),             // 82: kvorum.v1.BalanceSettings.Topics
-	(*BalanceRecord_Removal)(nil),              // 83: kvorum.v1.BalanceRecord.Removal
-	(*BalanceRecord_Factor)(nil),               // 84: kvorum.v1.BalanceRecord.Factor
-	(*BalanceRecord_Move)(nil),                 // 85: kvorum.v1.BalanceRecord.Move
-	(*TenantBinding_Password)(nil),             // 86: kvorum.v1.TenantBinding.Password
-	(*TenantRole_Permission)(nil),              // 87: kvorum.v1.TenantRole.Permission
-	(*TenantRevisionRecord_Operation)(nil),     // 88: kvorum.v1.TenantRevisionRecord.Operation
-	(*TenantContentRecord_Change)(nil),         // 89: kvorum.v1.TenantContentRecord.Change
-	(*Endpoint)(nil),                           // 90: kvorum.v1.Endpoint
-	(*SupportedFeature)(nil),                   // 91: kvorum.v1.SupportedFeature
-	(*EntryOwner)(nil),                         // 92: kvorum.v1.EntryOwner
-	(*EpochSpan)(nil),                          // 93: kvorum.v1.EpochSpan
+	(*VacatedPortRecord)(nil),                  // 75: kvorum.v1.VacatedPortRecord
+	(*TenantOutcome)(nil),                      // 76: kvorum.v1.TenantOutcome
+	nil,                                        // 77: kvorum.v1.StoredError.FactsEntry
+	(*ExpireRequestsRecord_Eviction)(nil),      // 78: kvorum.v1.ExpireRequestsRecord.Eviction
+	(*ClaimsRecord_Grants)(nil),                // 79: kvorum.v1.ClaimsRecord.Grants
+	(*KafkaHistoryRecord_Refusal)(nil),         // 80: kvorum.v1.KafkaHistoryRecord.Refusal
+	(*TopicPolicyRecord_ConfigRule)(nil),       // 81: kvorum.v1.TopicPolicyRecord.ConfigRule
+	(*StalledBrokersRecord_StalledBroker)(nil), // 82: kvorum.v1.StalledBrokersRecord.StalledBroker
+	(*BalanceSettings_Topics)(nil),             // 83: kvorum.v1.BalanceSettings.Topics
+	(*BalanceRecord_Removal)(nil),              // 84: kvorum.v1.BalanceRecord.Removal
+	(*BalanceRecord_Factor)(nil),               // 85: kvorum.v1.BalanceRecord.Factor
+	(*BalanceRecord_Move)(nil),                 // 86: kvorum.v1.BalanceRecord.Move
+	(*TenantBinding_Password)(nil),             // 87: kvorum.v1.TenantBinding.Password
+	(*TenantRole_Permission)(nil),              // 88: kvorum.v1.TenantRole.Permission
+	(*TenantRevisionRecord_Operation)(nil),     // 89: kvorum.v1.TenantRevisionRecord.Operation
+	(*TenantContentRecord_Change)(nil),         // 90: kvorum.v1.TenantContentRecord.Change
+	(*Endpoint)(nil),                           // 91: kvorum.v1.Endpoint
+	(*SupportedFeature)(nil),                   // 92: kvorum.v1.SupportedFeature
+	(*EntryOwner)(nil),                         // 93: kvorum.v1.EntryOwner
+	(*EpochSpan)(nil),                          // 94: kvorum.v1.EpochSpan
 }
 var file_kvorum_v1_record_proto_depIdxs = []int32{
 	14,  // 0: kvorum.v1.MetadataRecord.no_op:type_name -> kvorum.v1.NoOpRecord
@@ -8053,65 +8178,66 @@ var file_kvorum_v1_record_proto_depIdxs = []int32{
 	72,  // 46: kvorum.v1.MetadataRecord.tenant_content:type_name -> kvorum.v1.TenantContentRecord
 	73,  // 47: kvorum.v1.MetadataRecord.tenant_purge:type_name -> kvorum.v1.TenantPurgeRecord
 	74,  // 48: kvorum.v1.MetadataRecord.etcd_member:type_name -> kvorum.v1.EtcdMemberRecord
-	12,  // 49: kvorum.v1.RecordBatchPayload.records:type_name -> kvorum.v1.MetadataRecord
-	12,  // 50: kvorum.v1.RecordBatchPayload.private_records:type_name -> kvorum.v1.MetadataRecord
-	90,  // 51: kvorum.v1.RegisterBrokerRecord.endpoints:type_name -> kvorum.v1.Endpoint
-	91,  // 52: kvorum.v1.RegisterBrokerRecord.features:type_name -> kvorum.v1.SupportedFeature
-	15,  // 53: kvorum.v1.RegisterBrokerRecord.cordoned_log_dirs:type_name -> kvorum.v1.LogDirList
-	15,  // 54: kvorum.v1.BrokerRegistrationChangeRecord.cordoned_log_dirs:type_name -> kvorum.v1.LogDirList
-	0,   // 55: kvorum.v1.PartitionRecord.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
-	0,   // 56: kvorum.v1.PartitionChangeRecord.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
-	92,  // 57: kvorum.v1.EntryRecord.owner:type_name -> kvorum.v1.EntryOwner
-	10,  // 58: kvorum.v1.EntryLimitsRecord.scope:type_name -> kvorum.v1.EntryLimitsRecord.Scope
-	1,   // 59: kvorum.v1.ConfigRecord.resource_type:type_name -> kvorum.v1.ConfigResourceType
-	1,   // 60: kvorum.v1.RemoveConfigRecord.resource_type:type_name -> kvorum.v1.ConfigResourceType
-	2,   // 61: kvorum.v1.QuotaEntity.type:type_name -> kvorum.v1.QuotaEntityType
-	29,  // 62: kvorum.v1.ClientQuotaRecord.entity:type_name -> kvorum.v1.QuotaEntity
-	29,  // 63: kvorum.v1.RemoveClientQuotaRecord.entity:type_name -> kvorum.v1.QuotaEntity
-	3,   // 64: kvorum.v1.AclBinding.resource_type:type_name -> kvorum.v1.AclResourceType
-	4,   // 65: kvorum.v1.AclBinding.pattern_type:type_name -> kvorum.v1.AclPatternType
-	5,   // 66: kvorum.v1.AclBinding.operation:type_name -> kvorum.v1.AclOperation
-	6,   // 67: kvorum.v1.AclBinding.permission:type_name -> kvorum.v1.AclPermission
-	32,  // 68: kvorum.v1.AccessControlEntryRecord.binding:type_name -> kvorum.v1.AclBinding
-	7,   // 69: kvorum.v1.UserScramCredentialRecord.mechanism:type_name -> kvorum.v1.ScramMechanism
-	7,   // 70: kvorum.v1.RemoveUserScramCredentialRecord.mechanism:type_name -> kvorum.v1.ScramMechanism
-	76,  // 71: kvorum.v1.StoredError.facts:type_name -> kvorum.v1.StoredError.FactsEntry
-	77,  // 72: kvorum.v1.ExpireRequestsRecord.evictions:type_name -> kvorum.v1.ExpireRequestsRecord.Eviction
-	75,  // 73: kvorum.v1.WriteReasonRecord.outcome:type_name -> kvorum.v1.TenantOutcome
-	78,  // 74: kvorum.v1.ClaimsRecord.grants:type_name -> kvorum.v1.ClaimsRecord.Grants
-	54,  // 75: kvorum.v1.KafkaClusterRecord.kraft_voters:type_name -> kvorum.v1.KafkaVoter
-	93,  // 76: kvorum.v1.KafkaHistoryRecord.epochs:type_name -> kvorum.v1.EpochSpan
-	79,  // 77: kvorum.v1.KafkaHistoryRecord.refusals:type_name -> kvorum.v1.KafkaHistoryRecord.Refusal
-	54,  // 78: kvorum.v1.KafkaQuorumRecord.voters:type_name -> kvorum.v1.KafkaVoter
-	80,  // 79: kvorum.v1.TopicPolicyRecord.configs:type_name -> kvorum.v1.TopicPolicyRecord.ConfigRule
-	81,  // 80: kvorum.v1.StalledBrokersRecord.brokers:type_name -> kvorum.v1.StalledBrokersRecord.StalledBroker
-	82,  // 81: kvorum.v1.BalanceSettings.excluded_topics:type_name -> kvorum.v1.BalanceSettings.Topics
-	11,  // 82: kvorum.v1.BalanceOutcome.result:type_name -> kvorum.v1.BalanceOutcome.Result
-	60,  // 83: kvorum.v1.BalanceRecord.settings:type_name -> kvorum.v1.BalanceSettings
-	83,  // 84: kvorum.v1.BalanceRecord.removals:type_name -> kvorum.v1.BalanceRecord.Removal
-	84,  // 85: kvorum.v1.BalanceRecord.factors:type_name -> kvorum.v1.BalanceRecord.Factor
-	59,  // 86: kvorum.v1.BalanceRecord.rebalance:type_name -> kvorum.v1.BalanceConsent
-	85,  // 87: kvorum.v1.BalanceRecord.moves:type_name -> kvorum.v1.BalanceRecord.Move
-	61,  // 88: kvorum.v1.BalanceRecord.outcome:type_name -> kvorum.v1.BalanceOutcome
-	86,  // 89: kvorum.v1.TenantBinding.password:type_name -> kvorum.v1.TenantBinding.Password
-	87,  // 90: kvorum.v1.TenantRole.permissions:type_name -> kvorum.v1.TenantRole.Permission
-	8,   // 91: kvorum.v1.TenantRecord.state:type_name -> kvorum.v1.TenantState
-	63,  // 92: kvorum.v1.TenantRecord.bindings:type_name -> kvorum.v1.TenantBinding
-	64,  // 93: kvorum.v1.TenantRecord.roles:type_name -> kvorum.v1.TenantRole
-	88,  // 94: kvorum.v1.TenantRevisionRecord.operations:type_name -> kvorum.v1.TenantRevisionRecord.Operation
-	67,  // 95: kvorum.v1.TenantRevisionRecord.origin:type_name -> kvorum.v1.TenantOrigin
-	69,  // 96: kvorum.v1.TenantContentRecord.leases:type_name -> kvorum.v1.TenantLeaseRecord
-	71,  // 97: kvorum.v1.TenantContentRecord.keys:type_name -> kvorum.v1.TenantKey
-	89,  // 98: kvorum.v1.TenantContentRecord.changes:type_name -> kvorum.v1.TenantContentRecord.Change
-	67,  // 99: kvorum.v1.TenantContentRecord.origins:type_name -> kvorum.v1.TenantOrigin
-	59,  // 100: kvorum.v1.BalanceRecord.Removal.consent:type_name -> kvorum.v1.BalanceConsent
-	59,  // 101: kvorum.v1.BalanceRecord.Factor.consent:type_name -> kvorum.v1.BalanceConsent
-	71,  // 102: kvorum.v1.TenantContentRecord.Change.before:type_name -> kvorum.v1.TenantKey
-	103, // [103:103] is the sub-list for method output_type
-	103, // [103:103] is the sub-list for method input_type
-	103, // [103:103] is the sub-list for extension type_name
-	103, // [103:103] is the sub-list for extension extendee
-	0,   // [0:103] is the sub-list for field type_name
+	75,  // 49: kvorum.v1.MetadataRecord.vacated_port:type_name -> kvorum.v1.VacatedPortRecord
+	12,  // 50: kvorum.v1.RecordBatchPayload.records:type_name -> kvorum.v1.MetadataRecord
+	12,  // 51: kvorum.v1.RecordBatchPayload.private_records:type_name -> kvorum.v1.MetadataRecord
+	91,  // 52: kvorum.v1.RegisterBrokerRecord.endpoints:type_name -> kvorum.v1.Endpoint
+	92,  // 53: kvorum.v1.RegisterBrokerRecord.features:type_name -> kvorum.v1.SupportedFeature
+	15,  // 54: kvorum.v1.RegisterBrokerRecord.cordoned_log_dirs:type_name -> kvorum.v1.LogDirList
+	15,  // 55: kvorum.v1.BrokerRegistrationChangeRecord.cordoned_log_dirs:type_name -> kvorum.v1.LogDirList
+	0,   // 56: kvorum.v1.PartitionRecord.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
+	0,   // 57: kvorum.v1.PartitionChangeRecord.leader_recovery_state:type_name -> kvorum.v1.LeaderRecoveryState
+	93,  // 58: kvorum.v1.EntryRecord.owner:type_name -> kvorum.v1.EntryOwner
+	10,  // 59: kvorum.v1.EntryLimitsRecord.scope:type_name -> kvorum.v1.EntryLimitsRecord.Scope
+	1,   // 60: kvorum.v1.ConfigRecord.resource_type:type_name -> kvorum.v1.ConfigResourceType
+	1,   // 61: kvorum.v1.RemoveConfigRecord.resource_type:type_name -> kvorum.v1.ConfigResourceType
+	2,   // 62: kvorum.v1.QuotaEntity.type:type_name -> kvorum.v1.QuotaEntityType
+	29,  // 63: kvorum.v1.ClientQuotaRecord.entity:type_name -> kvorum.v1.QuotaEntity
+	29,  // 64: kvorum.v1.RemoveClientQuotaRecord.entity:type_name -> kvorum.v1.QuotaEntity
+	3,   // 65: kvorum.v1.AclBinding.resource_type:type_name -> kvorum.v1.AclResourceType
+	4,   // 66: kvorum.v1.AclBinding.pattern_type:type_name -> kvorum.v1.AclPatternType
+	5,   // 67: kvorum.v1.AclBinding.operation:type_name -> kvorum.v1.AclOperation
+	6,   // 68: kvorum.v1.AclBinding.permission:type_name -> kvorum.v1.AclPermission
+	32,  // 69: kvorum.v1.AccessControlEntryRecord.binding:type_name -> kvorum.v1.AclBinding
+	7,   // 70: kvorum.v1.UserScramCredentialRecord.mechanism:type_name -> kvorum.v1.ScramMechanism
+	7,   // 71: kvorum.v1.RemoveUserScramCredentialRecord.mechanism:type_name -> kvorum.v1.ScramMechanism
+	77,  // 72: kvorum.v1.StoredError.facts:type_name -> kvorum.v1.StoredError.FactsEntry
+	78,  // 73: kvorum.v1.ExpireRequestsRecord.evictions:type_name -> kvorum.v1.ExpireRequestsRecord.Eviction
+	76,  // 74: kvorum.v1.WriteReasonRecord.outcome:type_name -> kvorum.v1.TenantOutcome
+	79,  // 75: kvorum.v1.ClaimsRecord.grants:type_name -> kvorum.v1.ClaimsRecord.Grants
+	54,  // 76: kvorum.v1.KafkaClusterRecord.kraft_voters:type_name -> kvorum.v1.KafkaVoter
+	94,  // 77: kvorum.v1.KafkaHistoryRecord.epochs:type_name -> kvorum.v1.EpochSpan
+	80,  // 78: kvorum.v1.KafkaHistoryRecord.refusals:type_name -> kvorum.v1.KafkaHistoryRecord.Refusal
+	54,  // 79: kvorum.v1.KafkaQuorumRecord.voters:type_name -> kvorum.v1.KafkaVoter
+	81,  // 80: kvorum.v1.TopicPolicyRecord.configs:type_name -> kvorum.v1.TopicPolicyRecord.ConfigRule
+	82,  // 81: kvorum.v1.StalledBrokersRecord.brokers:type_name -> kvorum.v1.StalledBrokersRecord.StalledBroker
+	83,  // 82: kvorum.v1.BalanceSettings.excluded_topics:type_name -> kvorum.v1.BalanceSettings.Topics
+	11,  // 83: kvorum.v1.BalanceOutcome.result:type_name -> kvorum.v1.BalanceOutcome.Result
+	60,  // 84: kvorum.v1.BalanceRecord.settings:type_name -> kvorum.v1.BalanceSettings
+	84,  // 85: kvorum.v1.BalanceRecord.removals:type_name -> kvorum.v1.BalanceRecord.Removal
+	85,  // 86: kvorum.v1.BalanceRecord.factors:type_name -> kvorum.v1.BalanceRecord.Factor
+	59,  // 87: kvorum.v1.BalanceRecord.rebalance:type_name -> kvorum.v1.BalanceConsent
+	86,  // 88: kvorum.v1.BalanceRecord.moves:type_name -> kvorum.v1.BalanceRecord.Move
+	61,  // 89: kvorum.v1.BalanceRecord.outcome:type_name -> kvorum.v1.BalanceOutcome
+	87,  // 90: kvorum.v1.TenantBinding.password:type_name -> kvorum.v1.TenantBinding.Password
+	88,  // 91: kvorum.v1.TenantRole.permissions:type_name -> kvorum.v1.TenantRole.Permission
+	8,   // 92: kvorum.v1.TenantRecord.state:type_name -> kvorum.v1.TenantState
+	63,  // 93: kvorum.v1.TenantRecord.bindings:type_name -> kvorum.v1.TenantBinding
+	64,  // 94: kvorum.v1.TenantRecord.roles:type_name -> kvorum.v1.TenantRole
+	89,  // 95: kvorum.v1.TenantRevisionRecord.operations:type_name -> kvorum.v1.TenantRevisionRecord.Operation
+	67,  // 96: kvorum.v1.TenantRevisionRecord.origin:type_name -> kvorum.v1.TenantOrigin
+	69,  // 97: kvorum.v1.TenantContentRecord.leases:type_name -> kvorum.v1.TenantLeaseRecord
+	71,  // 98: kvorum.v1.TenantContentRecord.keys:type_name -> kvorum.v1.TenantKey
+	90,  // 99: kvorum.v1.TenantContentRecord.changes:type_name -> kvorum.v1.TenantContentRecord.Change
+	67,  // 100: kvorum.v1.TenantContentRecord.origins:type_name -> kvorum.v1.TenantOrigin
+	59,  // 101: kvorum.v1.BalanceRecord.Removal.consent:type_name -> kvorum.v1.BalanceConsent
+	59,  // 102: kvorum.v1.BalanceRecord.Factor.consent:type_name -> kvorum.v1.BalanceConsent
+	71,  // 103: kvorum.v1.TenantContentRecord.Change.before:type_name -> kvorum.v1.TenantKey
+	104, // [104:104] is the sub-list for method output_type
+	104, // [104:104] is the sub-list for method input_type
+	104, // [104:104] is the sub-list for extension type_name
+	104, // [104:104] is the sub-list for extension extendee
+	0,   // [0:104] is the sub-list for field type_name
 }
 
 func init() { file_kvorum_v1_record_proto_init() }
@@ -8170,6 +8296,7 @@ func file_kvorum_v1_record_proto_init() {
 		(*MetadataRecord_TenantContent)(nil),
 		(*MetadataRecord_TenantPurge)(nil),
 		(*MetadataRecord_EtcdMember)(nil),
+		(*MetadataRecord_VacatedPort)(nil),
 	}
 	file_kvorum_v1_record_proto_msgTypes[15].OneofWrappers = []any{}
 	file_kvorum_v1_record_proto_msgTypes[17].OneofWrappers = []any{}
@@ -8177,14 +8304,14 @@ func file_kvorum_v1_record_proto_init() {
 	file_kvorum_v1_record_proto_msgTypes[48].OneofWrappers = []any{}
 	file_kvorum_v1_record_proto_msgTypes[53].OneofWrappers = []any{}
 	file_kvorum_v1_record_proto_msgTypes[62].OneofWrappers = []any{}
-	file_kvorum_v1_record_proto_msgTypes[68].OneofWrappers = []any{}
+	file_kvorum_v1_record_proto_msgTypes[69].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kvorum_v1_record_proto_rawDesc), len(file_kvorum_v1_record_proto_rawDesc)),
 			NumEnums:      12,
-			NumMessages:   78,
+			NumMessages:   79,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -428,12 +428,13 @@ type TenantInfo struct {
 	HistoryBytes      int64                  `protobuf:"varint,10,opt,name=history_bytes,json=historyBytes,proto3" json:"history_bytes,omitempty"`
 	LeaseCount        int64                  `protobuf:"varint,11,opt,name=lease_count,json=leaseCount,proto3" json:"lease_count,omitempty"`
 	// The bytes that each controller needs if the tenant reaches its limits.
-	MemoryAtLimits int64                `protobuf:"varint,20,opt,name=memory_at_limits,json=memoryAtLimits,proto3" json:"memory_at_limits,omitempty"`
-	DiskAtLimits   int64                `protobuf:"varint,21,opt,name=disk_at_limits,json=diskAtLimits,proto3" json:"disk_at_limits,omitempty"`
-	Port           *TenantPort          `protobuf:"bytes,12,opt,name=port,proto3" json:"port,omitempty"`
-	StrangerAccess TenantStrangerAccess `protobuf:"varint,13,opt,name=stranger_access,json=strangerAccess,proto3,enum=kvorum.v1.TenantStrangerAccess" json:"stranger_access,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	MemoryAtLimits  int64                `protobuf:"varint,20,opt,name=memory_at_limits,json=memoryAtLimits,proto3" json:"memory_at_limits,omitempty"`
+	DiskAtLimits    int64                `protobuf:"varint,21,opt,name=disk_at_limits,json=diskAtLimits,proto3" json:"disk_at_limits,omitempty"`
+	Port            *TenantPort          `protobuf:"bytes,12,opt,name=port,proto3" json:"port,omitempty"`
+	StrangerAccess  TenantStrangerAccess `protobuf:"varint,13,opt,name=stranger_access,json=strangerAccess,proto3,enum=kvorum.v1.TenantStrangerAccess" json:"stranger_access,omitempty"`
+	IsOpenConfirmed bool                 `protobuf:"varint,14,opt,name=is_open_confirmed,json=isOpenConfirmed,proto3" json:"is_open_confirmed,omitempty"` // see TenantRecord
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *TenantInfo) Reset() {
@@ -569,6 +570,13 @@ func (x *TenantInfo) GetStrangerAccess() TenantStrangerAccess {
 		return x.StrangerAccess
 	}
 	return TenantStrangerAccess_TENANT_STRANGER_ACCESS_UNSPECIFIED
+}
+
+func (x *TenantInfo) GetIsOpenConfirmed() bool {
+	if x != nil {
+		return x.IsOpenConfirmed
+	}
+	return false
 }
 
 type CreateTenantRequest struct {
@@ -734,7 +742,8 @@ type AlterTenantRequest struct {
 	Port      *TenantPort            `protobuf:"bytes,7,opt,name=port,proto3" json:"port,omitempty"`
 	Changes   []*TenantBindingChange `protobuf:"bytes,8,rep,name=changes,proto3" json:"changes,omitempty"` // applied after `unbind` and `bind`
 	// Confirms anonymous access. Without it, a request is refused if it widens that access without
-	// naming User:ANONYMOUS, or if it combines it with a password, a user or a client CA.
+	// naming User:ANONYMOUS, if it combines it with a password, a user or a client CA, or if it opens
+	// a port that a protected tenant has left. It also confirms a combination that is stored.
 	AllowAnonymous bool `protobuf:"varint,9,opt,name=allow_anonymous,json=allowAnonymous,proto3" json:"allow_anonymous,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -1163,8 +1172,8 @@ type ImportTenantResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Header   *ResponseHeader        `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
 	Revision int64                  `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"` // after `finish`, the tenant's new revision
-	// After `begin`, the longest time to live of up to five minutes among the deleted leases that had
-	// keys. Their holders can assume for that long that they have a lock, so `finish` should wait.
+	// After `begin`, the longest time for which the tenant stays in the state CLEARING, because a
+	// client can still assume that it holds a lock. Only leases of up to five minutes count.
 	LockWaitMs       int64 `protobuf:"varint,3,opt,name=lock_wait_ms,json=lockWaitMs,proto3" json:"lock_wait_ms,omitempty"`
 	LongerLeaseCount int64 `protobuf:"varint,4,opt,name=longer_lease_count,json=longerLeaseCount,proto3" json:"longer_lease_count,omitempty"` // of the deleted leases with keys and a longer time to live
 	unknownFields    protoimpl.UnknownFields
@@ -1924,6 +1933,7 @@ type TenantInfo_Binding struct {
 	// These two are set only if the request asks for salts.
 	Salt          []byte `protobuf:"bytes,7,opt,name=salt,proto3" json:"salt,omitempty"`
 	Iterations    int32  `protobuf:"varint,8,opt,name=iterations,proto3" json:"iterations,omitempty"`
+	LacksEtcdHash bool   `protobuf:"varint,9,opt,name=lacks_etcd_hash,json=lacksEtcdHash,proto3" json:"lacks_etcd_hash,omitempty"` // an etcd that is restored from an export cannot check its password
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2014,6 +2024,13 @@ func (x *TenantInfo_Binding) GetIterations() int32 {
 	return 0
 }
 
+func (x *TenantInfo_Binding) GetLacksEtcdHash() bool {
+	if x != nil {
+		return x.LacksEtcdHash
+	}
+	return false
+}
+
 type ImportTenantRequest_Size struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Bytes         uint64                 `protobuf:"varint,1,opt,name=bytes,proto3" json:"bytes,omitempty"` // of the keys, as they count towards TenantLimits.max_bytes
@@ -2080,7 +2097,10 @@ type ImportTenantRequest_Begin struct {
 	Replace  bool                   `protobuf:"varint,2,opt,name=replace,proto3" json:"replace,omitempty"`   // without it, a serving tenant must have no key and no lease
 	// The size of all content. The leader reserves memory for it, or refuses before any deletion.
 	// Without it, a later step can be refused.
-	Size          *ImportTenantRequest_Size `protobuf:"bytes,10,opt,name=size,proto3" json:"size,omitempty"`
+	Size               *ImportTenantRequest_Size `protobuf:"bytes,10,opt,name=size,proto3" json:"size,omitempty"`
+	LockHoldersStopped bool                      `protobuf:"varint,11,opt,name=lock_holders_stopped,json=lockHoldersStopped,proto3" json:"lock_holders_stopped,omitempty"` // skips the wait of ImportTenantResponse.lock_wait_ms
+	// The distinct times to live of the file's leases, for the wait of a tenant that is recreated.
+	LeaseSeconds  []int64 `protobuf:"varint,12,rep,packed,name=lease_seconds,json=leaseSeconds,proto3" json:"lease_seconds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2132,6 +2152,20 @@ func (x *ImportTenantRequest_Begin) GetReplace() bool {
 func (x *ImportTenantRequest_Begin) GetSize() *ImportTenantRequest_Size {
 	if x != nil {
 		return x.Size
+	}
+	return nil
+}
+
+func (x *ImportTenantRequest_Begin) GetLockHoldersStopped() bool {
+	if x != nil {
+		return x.LockHoldersStopped
+	}
+	return false
+}
+
+func (x *ImportTenantRequest_Begin) GetLeaseSeconds() []int64 {
+	if x != nil {
+		return x.LeaseSeconds
 	}
 	return nil
 }
@@ -2590,7 +2624,7 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\n" +
 	"_read_onlyB\n" +
 	"\n" +
-	"\b_is_root\"\xc1\x06\n" +
+	"\b_is_root\"\x95\a\n" +
 	"\n" +
 	"TenantInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
@@ -2609,7 +2643,8 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\x10memory_at_limits\x18\x14 \x01(\x03R\x0ememoryAtLimits\x12$\n" +
 	"\x0edisk_at_limits\x18\x15 \x01(\x03R\fdiskAtLimits\x12)\n" +
 	"\x04port\x18\f \x01(\v2\x15.kvorum.v1.TenantPortR\x04port\x12H\n" +
-	"\x0fstranger_access\x18\r \x01(\x0e2\x1f.kvorum.v1.TenantStrangerAccessR\x0estrangerAccess\x1a\xeb\x01\n" +
+	"\x0fstranger_access\x18\r \x01(\x0e2\x1f.kvorum.v1.TenantStrangerAccessR\x0estrangerAccess\x12*\n" +
+	"\x11is_open_confirmed\x18\x0e \x01(\bR\x0fisOpenConfirmed\x1a\x93\x02\n" +
 	"\aBinding\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x1b\n" +
 	"\tread_only\x18\x02 \x01(\bR\breadOnly\x12!\n" +
@@ -2621,7 +2656,8 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\x04salt\x18\a \x01(\fR\x04salt\x12\x1e\n" +
 	"\n" +
 	"iterations\x18\b \x01(\x05R\n" +
-	"iterations\"\xf0\x02\n" +
+	"iterations\x12&\n" +
+	"\x0flacks_etcd_hash\x18\t \x01(\bR\rlacksEtcdHash\"\xf0\x02\n" +
 	"\x13CreateTenantRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
@@ -2655,7 +2691,7 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x121\n" +
 	"\aoptions\x18\x03 \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\"I\n" +
 	"\x14DeleteTenantResponse\x121\n" +
-	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\"\xc8\b\n" +
+	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\"\xa0\t\n" +
 	"\x13ImportTenantRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
@@ -2674,12 +2710,14 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\x05bytes\x18\x01 \x01(\x04R\x05bytes\x12\x1b\n" +
 	"\tkey_count\x18\x02 \x01(\x04R\bkeyCount\x12\x1f\n" +
 	"\vlease_count\x18\x03 \x01(\x04R\n" +
-	"leaseCount\x1av\n" +
+	"leaseCount\x1a\xcd\x01\n" +
 	"\x05Begin\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x03R\brevision\x12\x18\n" +
 	"\areplace\x18\x02 \x01(\bR\areplace\x127\n" +
 	"\x04size\x18\n" +
-	" \x01(\v2#.kvorum.v1.ImportTenantRequest.SizeR\x04size\x1ai\n" +
+	" \x01(\v2#.kvorum.v1.ImportTenantRequest.SizeR\x04size\x120\n" +
+	"\x14lock_holders_stopped\x18\v \x01(\bR\x12lockHoldersStopped\x12#\n" +
+	"\rlease_seconds\x18\f \x03(\x03R\fleaseSeconds\x1ai\n" +
 	"\aContent\x124\n" +
 	"\x06leases\x18\x01 \x03(\v2\x1c.kvorum.v1.TenantLeaseRecordR\x06leases\x12(\n" +
 	"\x04keys\x18\x02 \x03(\v2\x14.kvorum.v1.TenantKeyR\x04keys\x1aF\n" +
