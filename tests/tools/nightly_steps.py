@@ -11,7 +11,7 @@ PHASES = "source tests/tools/phases.sh\n"
 CTEST = 'tests/tools/run_ctest.py --output-on-failure --no-tests=error --parallel "$(test_slots)"'
 
 SKIP_RULES = ("tests/tools/run_ctest.py", "tests/tools/expected_skips.txt")
-GO_SOURCES = ("tests/etcd", "tests/tools/phases.sh", *SKIP_RULES)
+GO_SOURCES = ("tests/etcd", "client/go", "tests/tools/phases.sh", *SKIP_RULES)
 # Scripts run the manual, the libraries and the deployment files. The server's C++ reaches them only as programs.
 SCRIPT_SOURCES = (".", *(f":!{path}" for path in (
     "server/*.cc", "server/*.h", "storage/*.cc", "storage/*.h", "tests/sim", "tests/fuzz", "tests/unit/*_test.cc",

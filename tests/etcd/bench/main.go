@@ -1,6 +1,7 @@
-// Bench compares Kvorum with etcd, or with another build of Kvorum, through etcd's own client.
+// Bench compares Kvorum with etcd, or with another build of Kvorum, through etcd's own client. The set "own" uses
+// Kvorum's own API instead.
 //
-// Each server has three members, with fsync. The sets "headline" and "wide" keep both clusters running, and report
+// Each server has three members, with fsync. The sets "headline", "wide" and "own" keep both clusters running, and report
 // the medians of short slices in which they take turns. The set "scenarios" starts new clusters for each round, and
 // reports the medians of the rounds, and the most failed writes of any round.
 // Arguments are regular expressions that select sets or rows by their whole name.
@@ -21,8 +22,8 @@ import (
 )
 
 var (
-	rounds   = flag.Int("rounds", 0, "the number of pairs of slices, or of rounds (default: 11 for headline, 7 for wide and 9 for scenarios)")
-	duration = flag.Duration("duration", 0, "the length of a measurement (default: 240ms for headline, 40ms for wide and 3s for scenarios)")
+	rounds   = flag.Int("rounds", 0, "the number of pairs of slices, or of rounds (default: 11 for headline and own, 7 for wide and 9 for scenarios)")
+	duration = flag.Duration("duration", 0, "the length of a measurement (default: 240ms for headline and own, 40ms for wide and 3s for scenarios)")
 	scale    = flag.Float64("scale", 1, "multiply the amounts of data and of idle watches by this")
 	only     = flag.String("only", "", "run only kvorum, etcd or other")
 	bin      = flag.String("bin", "build/release/bin", "the directory of kvorumd and kvorumctl")
@@ -49,10 +50,10 @@ type row struct {
 const costlyPrefix, footprintPrefix = "costly-", "footprint-"
 
 func allStages() []stage {
-	return []stage{
+	return append([]stage{
 		headlineStage(false), headlineStage(true), readStage(), writeStage(), serviceStage(), userStage(), ownPortStage(), tlsStage(),
 		mutualTLSStage(), fileStage(1), fileStage(100),
-	}
+	}, ownStages()...)
 }
 
 func allRows() (rows []row) {
@@ -165,7 +166,7 @@ func main() {
 		return !isSelected("scenarios", r.name)
 	})
 	if !hasRates && len(rows) == 0 {
-		usageError("no row matches. The sets are headline, wide and scenarios, and the rows are: %s", strings.Join(names, " "))
+		usageError("no row matches. The sets are headline, wide, own and scenarios, and the rows are: %s", strings.Join(names, " "))
 	}
 	if hasRates {
 		printRatesHead(servers)
@@ -174,6 +175,7 @@ func main() {
 		}
 		headline.summarize()
 		wide.summarize()
+		own.summarize()
 	}
 	if len(rows) > 0 {
 		fmt.Printf("\n%-52s", "")

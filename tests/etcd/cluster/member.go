@@ -21,6 +21,14 @@ func (m *Member) URL() string { return m.cluster.url(m.Address) }
 // WebURL returns the URL of a controller's web UI and metrics.
 func (m *Member) WebURL() string { return "http://" + m.web }
 
+// OwnAPIAddress returns the address of Kvorum's own API, or of etcd's on etcd.
+func (m *Member) OwnAPIAddress() string {
+	if m.cluster.Etcd {
+		return m.Address
+	}
+	return m.native
+}
+
 // DataDir returns the member's data directory.
 func (m *Member) DataDir() string { return filepath.Join(m.cluster.Dir, fmt.Sprint("data-", m.ID)) }
 
