@@ -90,8 +90,8 @@ std::string SummaryText(const v1::BackupSummary& summary) {
   const v1::BackupHead& head = summary.head();
   return Format("  cluster      {}, generation {:016x}, metadata.version {}\n", head.cluster_id(),
                 head.end().generation(), head.metadata_level()) +
-         Format("  up to        offset {}, last commit {}\n", head.end().offset(),
-                TimeText(head.last_append_time_ms())) +
+         Format("  up to        offset {} in epoch {}, last write {}\n", head.end().offset(),
+                head.end().epoch(), TimeText(head.last_append_time_ms())) +
          Format("  made         {}, by node {}\n", TimeText(head.made_ms()), head.node_id()) +
          Format(
              "  holds        {} topics with {} partitions, {} brokers, {} entries, {} configs, "

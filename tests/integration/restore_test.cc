@@ -185,7 +185,7 @@ TEST_F(RestoreTest, WithoutALeaderAControllerGivesWhatItKnows) {
   EXPECT_FALSE(std::filesystem::exists(file_ + ".part"));
   const CommandResult stale = Kvorumctl(survivor, {"backup", "save", file_, "--stale"});
   EXPECT_EQ(stale.exit_code, 0) << stale.output;
-  EXPECT_THAT(stale.output, HasSubstr("its last commit was at"));
+  EXPECT_THAT(stale.output, HasSubstr("; it ends in epoch "));
   EXPECT_THAT(Kvorumctl(survivor, {"backup", "check", file_}).output, HasSubstr("1 entries"));
 }
 

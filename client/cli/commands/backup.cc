@@ -150,8 +150,8 @@ ExitCode ReportSaved(const CommandContext& context, const SaveArgs& args, bool i
   out << Format("{}: cluster {} up to offset {}, {} bytes", is_printed ? "saved" : args.file,
                 head.cluster_id(), head.end().offset(), download.size_bytes());
   if (args.is_stale) {
-    out << Format("; its last commit was at {}, {} before it was saved",
-                  TimeText(head.last_append_time_ms()),
+    out << Format("; it ends in epoch {}, and its last write was at {}, {} before it was saved",
+                  head.end().epoch(), TimeText(head.last_append_time_ms()),
                   AgeText(head.made_ms() - head.last_append_time_ms()));
   }
   out << "\n";

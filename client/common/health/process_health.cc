@@ -29,10 +29,11 @@ void AddDeletedDirectory(const v1::DescribeQuorumResponse& view, int32_t id,
   const auto voter = std::ranges::find(voters, id, &v1::ReplicaStatus::node_id);
   const bool is_voter = voter != voters.end();
   const std::string next =
-      !view.active_controller() ? "If the quorum does not return, restore the newest such backup."
-      : is_voter                ? fmt::format(
-                                      "Then restart it, and run `kvorumctl quorum replace-disk --node-id {}`.", id)
-                                : "Then restart it on an empty directory.";
+      !view.active_controller() ? "If the quorum does not return, restore the backup with the "
+                                  "highest epoch, and among those the highest offset."
+      : is_voter ? fmt::format(
+                       "Then restart it, and run `kvorumctl quorum replace-disk --node-id {}`.", id)
+                 : "Then restart it on an empty directory.";
   AddProblem(
       Kind::kDirectoryDeleted, Severity::kCritical,
       fmt::format("The data directory of node {} was deleted, so it has left the quorum.", id),
