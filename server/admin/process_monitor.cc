@@ -136,6 +136,9 @@ void ProcessMonitor::OnTimer(Now now) {
   runner_.Tell([process](Node& node, Now /*now*/) {
     node.peers().NoteProcess(node.peers().self().node_id, process);
   });
+  if (process.directory_deleted() && on_deleted_ != nullptr) {
+    std::exchange(on_deleted_, nullptr)();
+  }
 }
 
 }  // namespace kvorum

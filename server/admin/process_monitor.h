@@ -2,6 +2,8 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -35,8 +37,12 @@ class ProcessMonitor final : private LoopDriver {
       : runner_(runner), health_(health), stuck_timeout_(stuck_timeout) {}
   ~ProcessMonitor() override { Stop(); }
 
+  // `on_deleted` runs once on the monitor's thread if the directory is deleted, and may block.
   // REQUIRES: the runner is started.
-  void Start() { loop_.Start(*this); }
+  void Start(std::function<void()> on_deleted) {
+    on_deleted_ = std::move(on_deleted);
+    loop_.Start(*this);
+  }
   void Stop() { loop_.Stop(); }
 
   void OnDirectoryDeleted(const absl::Status& status);
@@ -60,6 +66,7 @@ class ProcessMonitor final : private LoopDriver {
   std::atomic<int64_t> reported_audit_lines_ = 0;
 
   // Only the loop uses these.
+  std::function<void()> on_deleted_;
   TimePoint next_check_{};
   v1::ProcessHealth last_report_;
   int64_t dropped_audit_lines_ = 0;

@@ -366,7 +366,12 @@ void Daemon::StartNode() {
                  .listener = kafka_ == nullptr ? listener : &kafka_->feed(),
                  .flush_peers = [this] { peer_loop_.Flush(); }});
   rpc::StartHeartbeat("kv-peers", peer_loop_);
-  monitor_.Start();
+  // etcd's clients spread their calls over all members that accept connections.
+  monitor_.Start([this] {
+    if (etcd_ != nullptr) {
+      etcd_->Stop();
+    }
+  });
 }
 
 std::optional<MemberFacts> Daemon::ReadFacts() {

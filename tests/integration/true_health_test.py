@@ -7,6 +7,7 @@ import contextlib
 import json
 import os
 import shutil
+import socket
 import sys
 import unittest
 from pathlib import Path
@@ -137,7 +138,13 @@ class UnreadLogTest(unittest.TestCase):
 class DeletedDirectoryTest(SiteTest):
     def delete(self, site, node):
         shutil.rmtree(site.data_dir(node))
-        return site.wait_for_problem(f"--endpoints {site.addresses[node]} backup save --stale")
+        site.wait_for_problem(f"--endpoints {site.addresses[node]} backup save --stale")
+
+        def is_closed():
+            with socket.socket() as probe:
+                return probe.connect_ex(("127.0.0.1", int(site.listeners["etcd"][node].rpartition(":")[2]))) != 0
+
+        wait_for(is_closed, "the etcd port is closed")
 
     def test_controllers_stop_counting_and_keep_their_data_for_a_backup(self):
         site = self.start_site()
