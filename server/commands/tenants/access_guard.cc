@@ -91,9 +91,10 @@ absl::Status CheckVacatedPort(const TenantsImage& image, const v1::TenantRecord&
                               const v1::TenantRecord& after) {
   const int32_t port = ListeningPortOf(after);
   const v1::VacatedPortRecord* vacated = image.vacated_ports.Find(port);
-  const v1::TenantStrangerAccess access = StrangerAccessOf(after);
+  // A required certificate is no obstacle, because the earlier tenant's clients can have one.
+  const v1::TenantStrangerAccess access = AnonymousAccessOf(after);
   const bool was_open_there = ListeningPortOf(before) == port &&
-                              StrangerAccessOf(before) != v1::TENANT_STRANGER_ACCESS_NONE;
+                              AnonymousAccessOf(before) != v1::TENANT_STRANGER_ACCESS_NONE;
   if (vacated == nullptr || vacated->tenant_id() == after.id() ||
       access == v1::TENANT_STRANGER_ACCESS_NONE || was_open_there) {
     return absl::OkStatus();
@@ -131,9 +132,13 @@ void NoteVacatedPort(const MetadataImage& image, const v1::TenantRecord& before,
       (before.bindings().empty() && before.revision() <= 1)) {  // it has never had a client
     return;
   }
+  // After several tenants have left a shared port, none of them can return to it unasked.
+  const v1::VacatedPortRecord* earlier =
+      image.tenants().vacated_ports.Find(ListeningPortOf(before));
+  const bool is_only = earlier == nullptr || earlier->tenant_id() == before.id();
   v1::MetadataRecord record;
   record.mutable_vacated_port()->set_port(ListeningPortOf(before));
-  record.mutable_vacated_port()->set_tenant_id(before.id());
+  record.mutable_vacated_port()->set_tenant_id(is_only ? before.id() : kNoTenant.value());
   record.mutable_vacated_port()->set_tenant_name(before.name());
   records.push_back(std::move(record));
 }

@@ -179,7 +179,7 @@ void TenantsImage::Replay(const v1::TenantRecord& record, Offset offset) {
     DropPortOffsets();
   }
   // Clients that are still on the port now get errors, or the operator has accepted them.
-  if (tenants::StrangerAccessOf(record) != v1::TENANT_STRANGER_ACCESS_NONE ||
+  if (tenants::AnonymousAccessOf(record) != v1::TENANT_STRANGER_ACCESS_NONE ||
       (record.port() != tenants::kSharedPort && !record.bindings().empty())) {
     ForgetVacatedPort(tenants::ListeningPortOf(record));
   }

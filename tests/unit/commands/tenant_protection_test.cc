@@ -102,6 +102,9 @@ TEST_F(TenantProtectionTest, AVacatedPortOpensOnlyWithAConfirmation) {
     EXPECT_THAT(std::string(Run(OpenCreation(port)).message()),
                 testing::HasSubstr("the protected tenant app has used the port"));
   }
+  v1::CreateTenantRequest with_certificates = OpenCreation("2401");
+  with_certificates.mutable_port()->set_requires_certificate(true);
+  EXPECT_THAT(Run(with_certificates), HasReason(ErrorReason::INVALID_REQUEST));
   v1::CreateTenantRequest unbound = OpenCreation("2401");
   unbound.clear_bindings();
   ASSERT_TRUE(Run(unbound).ok());
@@ -112,6 +115,14 @@ TEST_F(TenantProtectionTest, AVacatedPortOpensOnlyWithAConfirmation) {
   EXPECT_THAT(Run(Alteration("open", "main")), HasReason(ErrorReason::INVALID_REQUEST));
   EXPECT_TRUE(Run(Alteration("open", "2402")).ok());
   EXPECT_TRUE(Run(Alteration("open", "2401")).ok()) << "only an anonymous tenant has left it since";
+}
+
+TEST_F(TenantProtectionTest, ASharedPortRemembersThatAnotherTenantHasLeftIt) {
+  ASSERT_TRUE(Run(Creation("other")).ok());
+  ASSERT_TRUE(DeleteApp().ok());
+  ASSERT_TRUE(Run(Alteration("other", "2401")).ok());
+  ASSERT_TRUE(Run(Alteration("other", "", std::string(kAnonymous))).ok());
+  EXPECT_THAT(Run(Alteration("other", "main")), HasReason(ErrorReason::INVALID_REQUEST));
 }
 
 TEST_F(TenantProtectionTest, AProtectedTenantTakesAVacatedPortWithoutAQuestion) {
