@@ -31,7 +31,9 @@ bool NeedsProtectionLevel(const v1::TenantRecord& tenant) {
 // A downgrade forgets the vacated ports, because no command could remove them.
 int32_t LevelOfTenants(const TenantsImage& all) {
   for (const auto& [id, tenant] : all.by_id) {
-    if (tenant->longest_lease_seconds != 0 || NeedsProtectionLevel(*tenant->settings)) {
+    // A restored tenant lacks its secret until it jumps, and 0.7.0 would never draw one.
+    if (tenant->longest_lease_seconds != 0 || NeedsProtectionLevel(*tenant->settings) ||
+        tenant->settings->secret().empty()) {
       return kTenantProtectionLevel;
     }
   }

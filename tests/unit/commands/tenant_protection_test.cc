@@ -184,6 +184,11 @@ TEST_F(TenantProtectionTest, ABackupHasTheLongestLeaseAndNoSecret) {
   EXPECT_EQ(loaded->tenants().FindByName("app")->longest_lease_seconds, 30);
 }
 
+TEST_F(TenantProtectionTest, ATenantWithoutItsSecretNeedsLevelThirteen) {
+  EXPECT_EQ(MetadataLevelInUse(world_.image()), kMinMetadataLevel);
+  EXPECT_EQ(MetadataLevelInUse(*ImageForBackup(world_.shared_image())), kTenantProtectionLevel);
+}
+
 TEST_F(TenantProtectionTest, AnAnonymousTenantIsHeldAfterARestore) {
   ASSERT_TRUE(Run(Alteration("app", "2401")).ok());
   ASSERT_TRUE(Run(OpenCreation("2402")).ok());
