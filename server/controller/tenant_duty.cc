@@ -38,7 +38,10 @@ void TenantDuty::Start(TimePoint now) {
     leases_.Restart(id);
     upkeep_.Note(now, id);
     // An earlier leader's clock says nothing about the time that has passed.
-    if (!tenant->Serves(generation_)) {
+    if (tenants::AwaitsBackup(*tenant) && !plan_.latest()->features().has_tenant_protection()) {
+      // Level 12 cannot store the time to live of the backup's leases.
+      upkeep_.AwaitLockHolders(now, id, std::chrono::seconds(tenants::kLongestLockSeconds));
+    } else if (!tenant->Serves(generation_)) {
       upkeep_.AwaitLockHolders(now, id, tenants::LockWaitOf(*tenant, generation_));
     }
   }

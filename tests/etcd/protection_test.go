@@ -160,7 +160,7 @@ func TestARestoreOutwaitsLocksAndEndsTokens(t *testing.T) {
 	c.Backup(backup)
 
 	c.RestoreWithoutResume(backup)
-	c.Ctl("cluster", "resume")
+	requireCtl(t, c, 0, `tenant app serves in [23]\d\d s`, "cluster", "resume")
 	read := func() error {
 		withToken := metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, token)
 		connection := c.Client(clientv3.Config{}).ActiveConnection()

@@ -123,6 +123,21 @@ Result<v1::ResumeKafkaResponse> ResumeKafka(const CommandContext& context, bool 
   return context.client->ResumeKafka(std::move(request));
 }
 
+void NoteWaitingTenants(const CommandContext& context) {
+  const auto quorum = context.client->DescribeQuorumOfLeader();
+  if (!quorum.ok()) {
+    return;
+  }
+  for (const auto& problem : quorum->data_plane().tenant_problems()) {
+    if (problem.cause() == v1::DataPlaneStatus::TenantProblem::CAUSE_LOCK_WAIT) {
+      context.err << Format(
+          "note: tenant {} serves in {} s, when the holders of its locks have noticed their loss. "
+          "--lock-holders-stopped ends that wait\n",
+          problem.name(), problem.seconds());
+    }
+  }
+}
+
 std::optional<CallError> EndLockWait(const CommandContext& context) {
   v1::CloseSessionRequest request;
   request.set_lost_sessions(true);
@@ -188,7 +203,11 @@ ExitCode ResumeBrokersAndTenants(const CommandContext& context, const RestoreArg
 
 ExitCode Resume(const CommandContext& context, const RestoreArgs& args) {
   const ExitCode code = ResumeBrokersAndTenants(context, args);
-  if (code != ExitCode::kOk || !args.lock_holders_stopped) {
+  if (code != ExitCode::kOk) {
+    return code;
+  }
+  if (!args.lock_holders_stopped) {
+    NoteWaitingTenants(context);
     return code;
   }
   const std::optional<CallError> error = EndLockWait(context);

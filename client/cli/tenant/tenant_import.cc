@@ -94,8 +94,7 @@ class TenantImporter {
     if (!SendBegin()) {
       return context_.Fail(error_);
     }
-    PrintLockWait();
-    if (!context_.dry_run && !(WaitUntilCleared() && SendContent() && SendFinish())) {
+    if (!context_.dry_run && !(WaitUntilImporting() && SendContent() && SendFinish())) {
       const ExitCode code = context_.Fail(error_);
       context_.err << Format(
           "The import is incomplete, and tenant {} does not serve until one succeeds. Run the "
@@ -282,19 +281,31 @@ class TenantImporter {
     begin.mutable_size()->set_bytes(total_bytes_);
     begin.mutable_size()->set_key_count(key_count());
     begin.mutable_size()->set_lease_count(lease_count());
-    std::set<int64_t> ttls;
-    for (const etcd_snapshot::Lease& lease : snapshot_.leases) {
-      ttls.insert(lease.ttl_seconds);
+    // The leases of any other file have had no holders in this tenant.
+    if (source_.is_backup() && source_.saved_settings().name() == args_.name) {
+      std::set<int64_t> ttls = {source_.saved_settings().longest_lease_seconds()};
+      for (const etcd_snapshot::Lease& lease : snapshot_.leases) {
+        ttls.insert(lease.ttl_seconds);
+      }
+      begin.mutable_lease_seconds()->Add(ttls.begin(), ttls.end());
     }
-    begin.mutable_lease_seconds()->Add(ttls.begin(), ttls.end());
-    return Send();
+    if (!Send()) {
+      return false;
+    }
+    PrintLockWait();
+    return true;
+  }
+
+  // A new leader waits for the holders of locks again. The repeated step reports or ends that wait.
+  bool WaitUntilImporting() {
+    return WaitUntilCleared() || (error_.code == grpc::StatusCode::DEADLINE_EXCEEDED &&
+                                  SendBegin() && WaitUntilCleared());
   }
 
   // Waits while the leader removes the old content. Only a lack of progress counts as a timeout.
-  // A new leader waits for the holders of locks again, so the timeout has room for that.
   bool WaitUntilCleared() {
     using std::chrono::steady_clock;
-    const auto timeout = context_.timeout + 2 * std::chrono::milliseconds(response_.lock_wait_ms());
+    const auto timeout = context_.timeout + std::chrono::milliseconds(response_.lock_wait_ms());
     auto deadline = steady_clock::now() + timeout;
     for (int64_t remaining = -1; steady_clock::now() < deadline;) {
       const Result<v1::TenantInfo> tenant = FindTenant(context_, args_.name);

@@ -177,12 +177,7 @@ absl::StatusOr<tenants::Tenant> RecreateTenant(const CommandContext& context,
   v1::TenantRecord& record = *created.records.front().mutable_tenant();
   // With another base, the jump could end below revisions that the tenant's clients have seen.
   record.set_base_revision(std::clamp<int64_t>(saved.base_revision(), 0, kMaxImportedRevision));
-  tenants::Tenant tenant{.settings = std::make_shared<v1::TenantRecord>(std::move(record))};
-  if (context.image.features().has_tenant_protection()) {
-    tenant.longest_lease_seconds =
-        tenants::LockWaitOfImport(nullptr, context.generation, request).count();
-  }
-  return tenant;
+  return tenants::Tenant{.settings = std::make_shared<v1::TenantRecord>(std::move(record))};
 }
 
 // Gives `record` the users that the import brings, and checks who can then reach the keys.
@@ -226,6 +221,10 @@ absl::StatusOr<CommandResult<v1::ImportTenantResponse>> Execute(
         tenants::LockWaitOfImport(recreates ? nullptr : tenant, context.generation, request);
     KVORUM_ASSIGN_OR_RETURN(*record.mutable_tenant(),
                             BeginTenantImport(*tenant, request, /*waits=*/wait.count() > 0));
+    if (context.image.features().has_tenant_protection()) {  // for a later leader
+      record.mutable_tenant()->set_longest_lease_seconds(
+          std::max<int64_t>(tenant->longest_lease_seconds, wait / std::chrono::seconds(1)));
+    }
     result.response.set_lock_wait_ms(wait.count());
     result.response.set_longer_lease_count(tenants::CountLongerLeases(tenant->keyspace));
   } else if (tenant->settings->state() != v1::TENANT_STATE_IMPORTING ||

@@ -5,14 +5,23 @@
 #include "server/base/mutants.h"
 
 namespace kvorum::tenants {
+namespace {
+
+bool IsUnwritten(const Tenant& tenant) {
+  return tenant.keyspace.empty() && tenant.keyspace.revision() <= Revision(1);
+}
+
+}  // namespace
+
+bool AwaitsBackup(const Tenant& tenant) {
+  return tenant.settings->state() == v1::TENANT_STATE_CLEARING && IsUnwritten(tenant);
+}
 
 std::chrono::seconds LockWaitOf(const Tenant& tenant, uint64_t generation) {
   KVORUM_MUTANT(RestoreEndsLocksAtOnce, return {});
   const v1::TenantState state = tenant.settings->state();
-  // A lost history can have granted other leases, and given a lock to any of the known ones. An
-  // empty tenant in the state CLEARING has been created again from a backup.
-  const bool has_lost_writes = tenant.settings->generation() != generation ||
-                               (state == v1::TENANT_STATE_CLEARING && tenant.keyspace.empty());
+  // A lost history can have granted other leases, and given a lock to any of the known ones.
+  const bool has_lost_writes = tenant.settings->generation() != generation || AwaitsBackup(tenant);
   if (state == v1::TENANT_STATE_DELETING ||
       (state == v1::TENANT_STATE_IMPORTING && !has_lost_writes)) {
     return {};
@@ -31,18 +40,18 @@ std::chrono::seconds LockWaitOfImport(const Tenant* tenant, uint64_t generation,
   if (request.begin().lock_holders_stopped()) {
     return {};
   }
-  std::chrono::seconds of_file(std::clamp<int64_t>(request.saved_settings().longest_lease_seconds(),
-                                                   0, kLongestLockSeconds));
+  std::chrono::seconds of_file{};
   for (const int64_t ttl : request.begin().lease_seconds()) {
     of_file = std::max(of_file, std::chrono::seconds(ttl > kLongestLockSeconds ? 0 : ttl));
   }
   if (tenant == nullptr) {
     return of_file;
   }
-  const bool is_recreated =
-      tenant->settings->state() == v1::TENANT_STATE_CLEARING && tenant->keyspace.empty();
+  // The tenant that the backup describes may have been deleted, and created again by hand.
+  const bool is_new =
+      IsUnwritten(*tenant) && tenant->settings->state() != v1::TENANT_STATE_IMPORTING;
   const std::chrono::seconds of_tenant = LockWaitOf(*tenant, generation);
-  return is_recreated ? std::max(of_tenant, of_file) : of_tenant;
+  return is_new ? std::max(of_tenant, of_file) : of_tenant;
 }
 
 bool HasTenantOfOtherGeneration(const TenantsImage& image, uint64_t generation) {

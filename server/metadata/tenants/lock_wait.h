@@ -13,6 +13,9 @@ namespace kvorum::tenants {
 // Longer leases are not taken for locks, so that Kubernetes' events of an hour cause no wait.
 inline constexpr int64_t kLongestLockSeconds = 300;
 
+// Returns true if the tenant is new, and waits for the leases of the backup that is being imported.
+bool AwaitsBackup(const Tenant& tenant);
+
 // Returns for how long a client can assume that it holds a lock of a tenant that stops serving, or
 // that has not served in this generation. It takes O(leases).
 std::chrono::seconds LockWaitOf(const Tenant& tenant, uint64_t generation);

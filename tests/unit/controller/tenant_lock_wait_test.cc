@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <string>
 
 #include "tests/unit/controller/tenant_duty_fixture.h"
 
@@ -111,11 +112,36 @@ TEST_F(TenantLockWaitTest, ADeletedTenantReturnsAfterTheLeasesOfItsBackup) {
   EXPECT_TRUE(is_cleared());
 }
 
-TEST_F(TenantLockWaitTest, ATenantThatHasNeverServedDoesNotWait) {
+TEST_F(TenantLockWaitTest, ANewTenantWaitsOnlyForItsOwnBackup) {
+  v1::ImportTenantRequest request = ImportBegin();
+  request.set_name("other");
+  ASSERT_EQ(Run(request), absl::OkStatus());
+  EXPECT_EQ(tenant("other").settings->state(), v1::TENANT_STATE_IMPORTING);
+  request.set_name("app");
+  request.mutable_begin()->add_lease_seconds(40);
+  ASSERT_EQ(Run(request), absl::OkStatus());
+  controller().Deactivate();
+  Activate();
+  RunSeconds(39);
+  EXPECT_FALSE(is_cleared());
+  RunSeconds(2);
+  EXPECT_TRUE(is_cleared());
+}
+
+TEST_F(TenantLockWaitTest, AtLevelTwelveANewLeaderAssumesTheLongestLeases) {
+  v1::UpdateFeaturesRequest downgrade;
+  v1::UpdateFeaturesRequest::Item& item = *downgrade.add_updates();
+  item.set_name(std::string(kMetadataVersionFeature));
+  item.set_level(kMinMetadataLevel);
+  item.set_upgrade_type(v1::FEATURE_UPGRADE_TYPE_SAFE_DOWNGRADE);
+  ASSERT_EQ(Run(downgrade), absl::OkStatus());
   v1::ImportTenantRequest request = ImportBegin();
   request.mutable_begin()->add_lease_seconds(40);
   ASSERT_EQ(Run(request), absl::OkStatus());
-  EXPECT_TRUE(is_cleared());
+  EXPECT_EQ(ReportedSeconds(), 40);
+  controller().Deactivate();
+  Activate();
+  EXPECT_EQ(ReportedSeconds(), 300);
 }
 
 }  // namespace
