@@ -165,6 +165,9 @@ grpc::Status Forwarder::ResultOf(const Attempt& attempt, const grpc::Status& sta
     channel_ = nullptr;
   } else if (status.error_code() == grpc::StatusCode::UNIMPLEMENTED) {
     return attempt.call->refusal;  // the leader runs an earlier release
+  } else if (status.error_code() == grpc::StatusCode::UNAVAILABLE) {
+    const MutexLock lock(mutex_);
+    channel_ = nullptr;  // it can lead to a proxy without backends, and another address may work
   }
   return UnknownForwardedOutcome();
 }

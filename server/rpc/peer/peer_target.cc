@@ -2,7 +2,8 @@
 
 #include <arpa/inet.h>
 #include <fmt/format.h>
-#include <grpcpp/support/channel_arguments.h>
+#include <grpcpp/grpcpp.h>
+#include <grpcpp/impl/codegen/client_unary_call.h>
 #include <net/if.h>
 #include <netinet/in.h>
 
@@ -30,6 +31,19 @@ std::string TargetOf(const sockaddr_in6& address) {
   const std::string zone =
       address.sin6_scope_id == 0 ? "" : fmt::format("%25{}", address.sin6_scope_id);
   return fmt::format("%5B{}{}%5D:{}", text, zone, ntohs(address.sin6_port));
+}
+
+// A proxy without backends accepts connections, and fails every call with UNAVAILABLE.
+bool ReachesServer(grpc::Channel& channel) {
+  constexpr auto kTimeout = std::chrono::seconds(1);
+  grpc::ClientContext context;
+  context.set_deadline(std::chrono::system_clock::now() + kTimeout);
+  const grpc::Slice empty;
+  grpc::ByteBuffer response;
+  const grpc::Status status = grpc::internal::BlockingUnaryCall(
+      &channel, {"/grpc.health.v1.Health/Check", grpc::internal::RpcMethod::NORMAL_RPC}, &context,
+      grpc::ByteBuffer(&empty, 1), &response);
+  return status.error_code() != grpc::StatusCode::UNAVAILABLE;
 }
 
 }  // namespace
@@ -71,10 +85,10 @@ std::shared_ptr<grpc::Channel> ConnectToPeer(const raft::PeerAddress& address,
       return *at;
     }
     const grpc_connectivity_state state = (*at)->GetState(/*try_to_connect=*/true);
-    if (state == GRPC_CHANNEL_READY) {
+    if (state == GRPC_CHANNEL_READY && ReachesServer(**at)) {
       return *at;
     }
-    if (state == GRPC_CHANNEL_TRANSIENT_FAILURE) {
+    if (state == GRPC_CHANNEL_READY || state == GRPC_CHANNEL_TRANSIENT_FAILURE) {
       attempts.erase(at);
       next_attempt = TimePoint::min();
     } else {

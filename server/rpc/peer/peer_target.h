@@ -22,7 +22,7 @@ std::shared_ptr<grpc::Channel> OpenPeerChannel(const raft::PeerAddress& address,
                                                const Security& security);
 
 // Tries the addresses in `found` kNextAddressDelay apart, which gRPC 1.51 does not, and returns the
-// first channel that connects. It returns an unconnected one once no other is left, or at
+// first channel that reaches a server. It returns an untested one once no other is left, or at
 // `deadline`, so that the call reports the failure. REQUIRES: `found` is not empty.
 std::shared_ptr<grpc::Channel> ConnectToPeer(const raft::PeerAddress& address,
                                              const SocketAddresses& found, TimePoint deadline,

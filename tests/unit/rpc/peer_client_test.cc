@@ -267,11 +267,13 @@ TEST(PeerClientTest, PassesSilentAddresses) {
 TEST(PeerClientTest, ALibraryChannelPassesClosingAndSilentAddresses) {
   const Granter peer("127.0.0.1");
   const FarLink without_backend(/*target=*/0, milliseconds(0));
+  const RefusingProxy bad_gateway(502);
   const SilentPort silent;
-  const auto stub = v1::RaftService::NewStub(ConnectToPeer(
-      {"peer", 1},
-      {Local(without_backend.port()), silent.address(), silent.address(), Local(peer.port())},
-      ReadSteadyTime() + kRequestTimeout, *Security::None()));
+  const auto stub = v1::RaftService::NewStub(
+      ConnectToPeer({"peer", 1},
+                    {Local(without_backend.port()), Local(bad_gateway.port()), silent.address(),
+                     silent.address(), Local(peer.port())},
+                    ReadSteadyTime() + kRequestTimeout, *Security::None()));
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + kRequestTimeout);
   v1::VoteResponse response;
