@@ -164,7 +164,9 @@ void CheckSettings(const MetadataImage& image) {
   int32_t level = kMinMetadataLevel;
   ImageCursor cursor(std::make_shared<const MetadataImage>(image), Audience::kControllers);
   for (v1::MetadataRecord record; cursor.Next(record); record.Clear()) {
-    level = std::max(level, MinMetadataLevel(record));
+    if (!record.has_vacated_port()) {  // a downgrade forgets those
+      level = std::max(level, MinMetadataLevel(record));
+    }
   }
   ASSERT_EQ(MetadataLevelInUse(image), level);
 }
