@@ -55,7 +55,7 @@ ActiveController::ActiveController(const ControllerConfig& config, uint64_t gene
                          &ElectUncleanly),
       balance_(
           std::make_unique<BalanceDriver>(plan_, [this](Now now) { return MakeContext(now); })),
-      tenants_(std::make_unique<TenantDuty>(config_, generation, plan_, replies_, random_)),
+      tenants_(std::make_unique<TenantDuty>(config_, generation, plan_, replies_, audit_, random_)),
       duties_{&sessions_, &expiring_, &shards_, balance_.get(), tenants_.get()} {}
 
 ActiveController::~ActiveController() = default;

@@ -25,11 +25,12 @@ const v1::ImportTenantRequest* FindImportBegin(const CommandRequest& command) {
 }  // namespace
 
 TenantDuty::TenantDuty(const ControllerConfig& config, uint64_t generation, Plan& plan,
-                       DeferredReplies& replies, Random& random)
+                       DeferredReplies& replies, AuditTrail& audit, Random& random)
     : config_(config),
       generation_(generation),
       plan_(plan),
       replies_(replies),
+      audit_(audit),
       leases_(plan, generation, config.tenant_slice),
       upkeep_(plan, room_, random, generation, config.tenant_slice) {}
 
@@ -165,6 +166,10 @@ int64_t TenantDuty::ExecuteWrite(Now now, int index, Execution& execution) {
     plan_.Extend(now, std::move(records), small_writes);
   } else {
     plan_.Append(now, std::exchange(small_writes, {}));
+    if (write.has_auth()) {
+      const Caller caller{write.principal(), write.address()};
+      audit_.Note(&caller, records, *plan_.latest(), plan_.latest()->provenance().end_offset);
+    }
     plan_.AppendBatch(now, std::move(records));
   }
   upkeep_.NoteWrite(now.now, TenantId(write.tenant_id()));

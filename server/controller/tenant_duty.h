@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "kvorum/v1/raft.pb.h"
+#include "server/controller/audit_trail.h"
 #include "server/controller/deferred_replies.h"
 #include "server/controller/tenants/batch_window.h"
 #include "server/controller/tenants/tenant_leases.h"
@@ -29,7 +30,7 @@ class TenantDuty final : public LeaderDuty {
   using Done = std::function<void(absl::StatusOr<T>)>;
 
   TenantDuty(const ControllerConfig& config, uint64_t generation, Plan& plan,
-             DeferredReplies& replies, Random& random);
+             DeferredReplies& replies, AuditTrail& audit, Random& random);
 
   // Executes the batch in one step, unless it has arrived before or lies below its sender's window.
   // Each tenant has a budget of work in it, and the batch has a total. The writes beyond those get
@@ -94,6 +95,7 @@ class TenantDuty final : public LeaderDuty {
   const uint64_t generation_;
   Plan& plan_;
   DeferredReplies& replies_;
+  AuditTrail& audit_;
   TenantRoom room_;
   TimePoint next_room_update_;
   TenantLeases leases_;
