@@ -35,7 +35,7 @@ const char* NextStepText(const v1::BackupSummary& summary, const RestoreArgs& ar
   return args.trusts_backup ? "Brokers can become active as soon as they have registered.\n"
                               "The backup's leaders lead again, and can truncate newer messages.\n"
                             : "Brokers stay fenced until `kvorumctl cluster resume`.\n"
-                              "Tenants that have credentials do not serve until then either.\n";
+                              "Tenants do not serve until then either.\n";
 }
 
 std::string ResultText(const v1::BackupSummary& summary, const RestoreArgs& args,

@@ -74,10 +74,13 @@ std::optional<etcd_snapshot::Accounts> ChooseAccounts(const TenantExportArgs& ar
 
 void NoteLockedUsers(const CommandContext& context, const etcd_snapshot::Accounts& accounts) {
   if (const std::string names = LockedUsersText(accounts.users); !names.empty()) {
+    const auto root = std::ranges::find(accounts.users, "root", &etcd_snapshot::User::name);
     context.err << Format(
-        "note: the file has authentication on, and etcd cannot use the passwords of {}. Root sets "
-        "them there with `etcdctl user passwd`, and gets its own from --root-password-file\n",
-        names);
+        "note: the file has authentication on, and etcd cannot use the passwords of {}. {}\n",
+        names,
+        root->password.empty() ? "Root cannot log in to set them, unless you repeat the export "
+                                 "with --root-password-file"
+                               : "Root sets them there with `etcdctl user passwd`");
   }
 }
 

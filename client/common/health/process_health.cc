@@ -31,9 +31,9 @@ void AddDeletedDirectory(const v1::DescribeQuorumResponse& view, int32_t id,
   const std::string next =
       !view.active_controller() ? "If the quorum does not return, restore the backup with the "
                                   "highest epoch, and among those the highest offset."
-      : is_voter ? fmt::format(
-                       "Then restart it, and run `kvorumctl quorum replace-disk --node-id {}`.", id)
-                 : "Then restart it on an empty directory.";
+      : is_voter                ? fmt::format(
+                                      "Then restart it, and run `kvorumctl quorum replace-disk --node-id {}`.", id)
+                                : "Then restart it on an empty directory.";
   AddProblem(
       Kind::kDirectoryDeleted, Severity::kCritical,
       fmt::format("The data directory of node {} was deleted, so it has left the quorum.", id),
@@ -119,7 +119,8 @@ void AssessStandby(const v1::DescribeQuorumResponse& leader, const Contacts& con
   if (const std::string problem = FindStandbyProblem(leader); !problem.empty()) {
     AddProblem(Kind::kStandbyBehind, Severity::kWarning,
                fmt::format("The standby, node {}, {}.", leader.standby().node_id(), problem),
-               "Start it, or check its disk and its network. If it is retired, remove "
+               "Start it, or check its disk and its network. After a restore, restart it on an "
+               "empty directory. If it is retired, remove "
                "standby-node-id from the voters' settings.",
                report);
     Degrade("The standby is behind.", report);

@@ -33,9 +33,9 @@ void AddOpenTenant(const std::string& name, v1::HealthReport& report) {
                          "read and write all its keys.",
                          name),
              fmt::format("Give every client its credential, and run `kvorumctl tenant unbind {0} "
-                         "--principal User:ANONYMOUS` or `kvorumctl tenant alter {0} "
-                         "--require-certificate`. If that access is intended, run `kvorumctl "
-                         "tenant alter {0} --allow-anonymous`.",
+                         "--principal User:ANONYMOUS` or, if the etcd listener has TLS, `kvorumctl "
+                         "tenant alter {0} --require-certificate`. If that access is intended, run "
+                         "`kvorumctl tenant alter {0} --allow-anonymous` at metadata level 13.",
                          name),
              report);
 }
@@ -45,8 +45,8 @@ void AddLockWait(const TenantProblem& problem, v1::HealthReport& report) {
              fmt::format("Tenant {} does not serve for another {} s, because a client may still "
                          "hold a lock from before the restore, the recovery or the import.",
                          problem.name(), problem.seconds()),
-             "Wait, or stop all such holders and add --lock-holders-stopped to `kvorumctl cluster "
-             "resume` or to the import.",
+             "Wait, or stop all such holders. Then repeat the import with --lock-holders-stopped "
+             "if there is one, or else run `kvorumctl cluster resume --lock-holders-stopped`.",
              report);
 }
 

@@ -117,8 +117,8 @@ absl::Status CheckMetadataLevel(const CommandContext& context, const FeatureItem
     KVORUM_MUTANT(DowngradeLoses, in_use = kMinMetadataLevel);
     if (item.level() < in_use) {
       return InvalidUpdate(fmt::format(
-          "'{}' {} would lose metadata that only level {} has ({}); delete it, or "
-          "cancel them, first",
+          "'{}' {} would lose metadata that only level {} has ({}); keep the level, or "
+          "delete that metadata first",
           item.name(), item.level(), in_use, kHeldFromLevel.at(in_use - kMinMetadataLevel - 1)));
     }
   }

@@ -65,7 +65,10 @@ void DescribeTenantProblems(const TenantsImage& image, uint64_t generation, Now 
       add(TenantProblem::CAUSE_IMPORT, 0);
       continue;
     }
-    if (tenant.Serves(generation) && !tenants::FirstUrlOfTenant(image, settings).empty()) {
+    // No client can connect if the port needs a certificate and has no TLS.
+    if (const std::string url = tenants::FirstUrlOfTenant(image, settings);
+        tenant.Serves(generation) && !url.empty() &&
+        (!settings.requires_certificate() || url.starts_with("https:"))) {
       status.set_serving_tenant_count(status.serving_tenant_count() + 1);
     }
     if (const int64_t keys = PercentOfLimit(tenant.keyspace.bytes(), settings.max_bytes());
