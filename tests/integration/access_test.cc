@@ -251,8 +251,11 @@ TEST_F(AccessTest, ControllersTalkToControllersAlone) {
     const auto channel = ConnectAs(caller, cluster_.controller_endpoint(0));
     for (int i = 0; i < raft.method_count(); ++i) {
       const std::string name = fmt::format("kvorum.v1.RaftService/{}", raft.method(i)->name());
-      for (const int sender : {1, 2}) {
-        const std::string text = fmt::format("header {{ sender {{ node_id: {} }} }}", sender);
+      // Relayed calls are those of clients, so they do not name their sender.
+      const bool has_sender = raft.method(i)->input_type()->FindFieldByName("header") != nullptr;
+      for (const int sender : has_sender ? std::vector{1, 2} : std::vector{1}) {
+        const std::string text =
+            has_sender ? fmt::format("header {{ sender {{ node_id: {} }} }}", sender) : "";
         const RawAnswer answer =
             Call(channel, {.method = name, .bytes = RequestFromText(name, text), .metadata = {}});
         EXPECT_EQ(IsRefused(name, answer), caller != "controller-1" || sender != 1)

@@ -112,7 +112,9 @@ RaftService::Method MakeRelayMethod(NodeRunner& runner, RequestObserver& observe
           [&runner, &observer, security = std::move(security)](
               const Evidence& sender, std::string_view bytes, RaftService::Reply reply) {
             v1::RelayCallsRequest request;
-            if (const absl::Status status = ParseRequest(bytes, request); !status.ok()) {
+            absl::Status status = security->CheckCaller(sender, std::nullopt);
+            status = status.ok() ? ParseRequest(bytes, request) : status;
+            if (!status.ok()) {
               return reply(status);
             }
             const absl::StatusOr<CallerPtr> caller =
