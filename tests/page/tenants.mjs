@@ -79,7 +79,7 @@ export async function testTenants(programs, browser) {
     const put = await fetch(`http://${node.etcd}/v3/kv/put`, {
       method: 'POST', body: JSON.stringify({key: base64('hidden-key'), value: base64('hidden-value'.repeat(75_000))})});
     assert.equal(put.status, 200, await put.text());
-    await sees('#tenants tbody', /^shop\s+serving filling open strangers can write\s+\d+%\s+1\s+879\sKiB of 1\.0\sMiB\s.*\s0\s+85%$/);
+    await sees('#tenants tbody', /^shop\s+serving filling strangers can write\s+\d+%\s+1\s+879\sKiB of 1\.0\sMiB\s.*\s0\s+85%$/);
     await follow('#tenants', 'shop');
     await sees('#tenant', /Revision\s+2\s+Compacted at\s+–\s+Keys\s+1\s[^]*Leases\s+0 of 100,000/);
     await sees('#bindings tbody', /^User:<b>audit\s+read\s+yes\s+User:ANONYMOUS\s+read, write\s+no$/);
