@@ -101,10 +101,16 @@ func TestKvorumctlShowsTenantsInStatusAndHistory(t *testing.T) {
 	requireCtl(t, c, 1, "add --yes", "tenant", "import", cluster.Tenant, saveSnapshot(t, c), "--replace")
 	c.Ctl("tenant", "import", cluster.Tenant, saveSnapshot(t, c), "--replace", "--yes")
 	c.Ctl("tenant", "bind", cluster.Tenant, "--principal=User:alice", "--password-file", c.File("password", "classified"), "--allow-anonymous")
-	requireCtl(t, c, 0, `Tenant test has a password or a client CA, but`, "status")
+	requireEqual(t, "a warning after the confirmation", strings.Contains(c.Ctl("status"), "has a password"), false)
 	requireCtl(t, c, 0, `(?s)data plane degraded.*Tenant test has used 85%.*\ntest +serving`, "status")
 	requireCtl(t, c, 0, `"tenants": \[\{"name": "test"`, "status", "-o=json")
 	requireCtl(t, c, 0, `(?s)tenant "?test"?: .*User:alice.*"test": create`, "history", "--kind=tenant")
+
+	c.Ctl("tenant", "alter", cluster.Tenant, "--port=main")
+	c.Ctl("tenant", "unbind", cluster.Tenant, "--principal=User:ANONYMOUS")
+	changeTenant(c, "bind", cluster.Tenant, "--principal=User:root", "--root", passwordFlag(c, "root"))
+	ok(logIn(c, "root").AuthDisable(bounded(t)))(t)
+	requireCtl(t, c, 0, `Tenant test has a password or a client CA, but`, "status")
 
 	// TestDiagnosticsHideValuesAndSecrets covers the records of ordinary writes, but not those of an import.
 	c.Members[0].Stop(syscall.SIGTERM)

@@ -127,14 +127,19 @@ func TestTenantsAreIsolated(t *testing.T) {
 	requireMatch(t, fmt.Sprint(ok(events.Recv())(t).Events), `^\[type:DELETE +kv:\{key:"key" +mod_revision:4\}\]$`)
 }
 
-// storedSecrets returns the secret of a user's tenant and the key of that user's password, from the TenantRecord in a backup.
-func storedSecrets(t *testing.T, backup []byte, user string) []string {
-	_, record, _ := bytes.Cut(backup, fmt.Appendf(nil, "\x12%c%s\x1a", len(user), user))
+// storedSecrets returns the secret of a user's tenant, and the key and the hash of that user's password, from the member's write-ahead log.
+func storedSecrets(t *testing.T, member *cluster.Member, user string) []string {
+	var logs []byte
+	for _, path := range ok(filepath.Glob(filepath.Join(member.DataDir(), "*", "*.log")))(t) {
+		logs = append(logs, ok(os.ReadFile(path))(t)...)
+	}
+	_, record, _ := bytes.Cut(logs, fmt.Appendf(nil, "\x12%c%s\x1a", len(user), user))
 	secret, _ := protowire.ConsumeBytes(record)
 	_, binding, _ := bytes.Cut(record, []byte("User:"+user+"\x1a"))
 	password, _ := protowire.ConsumeBytes(binding)
-	requireEqual(t, "the backup has both", len(secret) >= 16 && len(password) > 32, true)
-	return []string{string(secret), string(password[len(password)-32:])}
+	_, key, _ := bytes.Cut(password, []byte("\x10\x80\x20\x1a\x20")) // 4,096 iterations precede it
+	requireEqual(t, "the log has them", len(secret) >= 16 && len(key) > 32+60, true)
+	return []string{string(secret), string(key[:32]), string(key[len(key)-60:])}
 }
 
 // spellings returns the forms in which a text could appear: plain, in protobuf's text format, in hexadecimal, and anywhere in base64.
@@ -164,6 +169,7 @@ func TestDiagnosticsHideValuesAndSecrets(t *testing.T) {
 	stream := cluster.Spawn(t, c.Dir+"/stream.log", c.CtlCommand("watch", "--from=0", "--all", "-o", "json"))
 	alice := addTenant(c, "alice")
 	token := ok(alice.Authenticate(ctx, "alice", passwordOf("alice")))(t).Token
+	stored := storedSecrets(t, member, "alice")
 	for range 2 { // once for the snapshot and once for the log after it
 		c.Ctl("snapshot", "make")
 		ok(alice.Put(ctx, "key", value))(t)
@@ -187,7 +193,8 @@ func TestDiagnosticsHideValuesAndSecrets(t *testing.T) {
 		texts[command] = ok(cluster.Output(cluster.Command(filepath.Join(cluster.Programs, "kvorumd"), args...)))(t)
 		requireMatch(t, texts[command], `(?s)alice.*`+native+`|`+native+`.*alice`)
 	}
-	secrets := append(storedSecrets(t, ok(os.ReadFile(backup))(t), "alice"), value, passwordOf("alice"), token)
+	requireEqual(t, "the backup has the tokens' secret", bytes.Contains(ok(os.ReadFile(backup))(t), []byte(stored[0])), false)
+	secrets := append(stored, value, passwordOf("alice"), token)
 	for source, text := range texts {
 		for _, secret := range secrets {
 			for _, form := range spellings(secret) {
