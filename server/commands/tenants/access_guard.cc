@@ -88,7 +88,7 @@ absl::Status CheckNewCredentials(const v1::TenantRecord& before, const v1::Tenan
 }
 
 absl::Status CheckVacatedPort(const TenantsImage& image, const v1::TenantRecord& before,
-                              const v1::TenantRecord& after) {
+                              const v1::TenantRecord& after, const AccessIntent& intent) {
   const int32_t port = ListeningPortOf(after);
   const v1::VacatedPortRecord* vacated = image.vacated_ports.Find(port);
   // A required certificate is no obstacle, because the earlier tenant's clients can have one.
@@ -97,6 +97,11 @@ absl::Status CheckVacatedPort(const TenantsImage& image, const v1::TenantRecord&
                               AnonymousAccessOf(before) != v1::TENANT_STRANGER_ACCESS_NONE;
   if (vacated == nullptr || vacated->tenant_id() == after.id() ||
       access == v1::TENANT_STRANGER_ACCESS_NONE || was_open_there) {
+    return absl::OkStatus();
+  }
+  // A deleted tenant returns with a new id, and the old clients are its own.
+  if (intent.restores_backup && vacated->tenant_name() == after.name() &&
+      TenantId(vacated->tenant_id()) != kNoTenant) {
     return absl::OkStatus();
   }
   return InvalidRequest(fmt::format(
@@ -115,7 +120,7 @@ absl::Status GuardAccess(const MetadataImage& image, const AccessIntent& intent,
   if (is_checked) {
     KVORUM_RETURN_IF_ERROR(CheckWidening(before, after, intent));
     KVORUM_RETURN_IF_ERROR(CheckNewCredentials(before, after));
-    KVORUM_RETURN_IF_ERROR(CheckVacatedPort(image.tenants(), before, after));
+    KVORUM_RETURN_IF_ERROR(CheckVacatedPort(image.tenants(), before, after, intent));
   }
   after.set_is_open_confirmed(IsOpenDespiteCredentials(after) &&
                               (intent.allows_anonymous || before.is_open_confirmed()) &&

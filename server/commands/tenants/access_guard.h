@@ -13,6 +13,7 @@ namespace kvorum::tenants {
 struct AccessIntent {
   bool allows_anonymous = false;  // the operator has confirmed it
   bool binds_anonymous = false;   // the request names User:ANONYMOUS
+  bool restores_backup = false;   // the bindings are those of the tenant's backup
   // The access that strangers had to the keys that are being imported.
   v1::TenantStrangerAccess of_file = v1::TENANT_STRANGER_ACCESS_UNSPECIFIED;
 };

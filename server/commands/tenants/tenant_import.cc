@@ -192,10 +192,11 @@ absl::Status SettleImportedAccess(const MetadataImage& image, const ImportStep& 
   if (request.has_saved_settings() || request.has_users()) {
     record.set_change(fmt::format("{}, with {} users", record.change(), record.bindings_size()));
   }
-  return tenants::GuardAccess(
-      image,
-      {.allows_anonymous = request.allow_anonymous(), .of_file = request.file_stranger_access()},
-      before, record);
+  return tenants::GuardAccess(image,
+                              {.allows_anonymous = request.allow_anonymous(),
+                               .restores_backup = request.has_saved_settings(),
+                               .of_file = request.file_stranger_access()},
+                              before, record);
 }
 
 }  // namespace
