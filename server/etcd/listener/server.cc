@@ -11,6 +11,7 @@ Server::Server(const Options& options)
              .certificates = options.certificates,
              .max_connections = options.max_connections,
              .max_connections_setting = "client-max-connections",
+             .releases_port = true,  // a refused client tries another member at once
              .budgets = options.budgets,
              .limits = options.limits,
              .on_first_expiry = options.on_first_expiry}) {}

@@ -75,7 +75,8 @@ class Server::Loop {
 
   absl::Status Listen(const std::string& address, Handler& handler) {
     const std::string setting = options_.name + "-listener";
-    KVORUM_ASSIGN_OR_RETURN(main_sockets_, ListeningSockets::Open(setting, address));
+    const auto open = options_.releases_port ? &ListeningSockets::Bind : &ListeningSockets::Open;
+    KVORUM_ASSIGN_OR_RETURN(main_sockets_, open(setting, address));
     port_ = main_sockets_.port();
     host_ = address.substr(0, address.rfind(':'));
     // Admission limits the connections, and the acceptor leaves descriptors for storage and peers.

@@ -38,6 +38,8 @@ class Server {
     std::string max_connections_setting;
     // If true, a new connection at the limit replaces an old one instead of being refused.
     bool evicts = false;
+    // If true, Stop closes the main port even while a PortKeeper exists.
+    bool releases_port = false;
     BudgetRegistry* budgets = nullptr;  // optional
     Limits limits;
     // Regularly receives the connected clients' certificate that expires first, on the loop.
