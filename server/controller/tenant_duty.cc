@@ -32,7 +32,7 @@ TenantDuty::TenantDuty(const ControllerConfig& config, uint64_t generation, Plan
       replies_(replies),
       audit_(audit),
       leases_(plan, generation, config.tenant_slice),
-      upkeep_(plan, room_, random, generation, config.tenant_slice) {}
+      upkeep_(plan, room_, random, generation, config.tenant_slice, config.policy.secure_bytes) {}
 
 void TenantDuty::Start(TimePoint now) {
   for (const auto& [id, tenant] : plan_.latest()->tenants().by_id) {

@@ -7,11 +7,13 @@
 #include "server/config/listeners.h"
 #include "server/daemon/memory_limit.h"
 #include "server/offline/format.h"
+#include "server/security/secure_bytes.h"
 
 namespace kvorum {
 
 void AddEtcdSettings(const ServerConfig& config, NodeConfig& node) {
   node.etcd_url = EtcdUrl(config);
+  node.controller.policy.secure_bytes = &SecureBytes;
   node.controller.policy.first_tenant_port = config.etcd_first_tenant_port;
   node.controller.policy.last_tenant_port = config.etcd_last_tenant_port;
   if (config.etcd_first_tenant_port != 0) {

@@ -10,7 +10,7 @@
 
 namespace kvorum {
 
-// Tells the node about this controller's etcd listener and the ports of tenants.
+// Gives the node this controller's etcd listener, the ports of tenants and a source of secrets.
 void AddEtcdSettings(const ServerConfig& config, NodeConfig& node);
 
 // Returns null unless `config` has an etcd listener.

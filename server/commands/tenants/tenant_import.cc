@@ -151,7 +151,7 @@ absl::StatusOr<v1::TenantRecord> FinishTenantImport(const CommandContext& contex
   // A held tenant keeps its old generation, so that an import does not let it serve.
   const bool is_held = IsHeldUntilResume(context.image, record, context.generation);
   tenants::Jump(record, is_held ? record.generation() : context.generation, context.wall_ms);
-  tenants::DrawMissingSecret(context.random, record);
+  tenants::DrawMissingSecret(context.policy.secure_bytes, context.random, record);
   record.set_trimmed(record.revision());
   record.set_state(v1::TENANT_STATE_SERVING);
   record.clear_import_id();

@@ -175,7 +175,7 @@ absl::StatusOr<CommandResult<v1::CreateTenantResponse>> Execute(
   while (record.id() == 0 || image.by_id.Contains(TenantId(record.id()))) {
     record.set_id(context.random.Next());
   }
-  tenants::DrawMissingSecret(context.random, record);
+  tenants::DrawMissingSecret(context.policy.secure_bytes, context.random, record);
   record.set_name(request.name());
   record.set_state(v1::TENANT_STATE_SERVING);
   record.set_generation(context.generation);

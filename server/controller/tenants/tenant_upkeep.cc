@@ -110,7 +110,7 @@ std::optional<v1::MetadataRecord> TenantUpkeep::Visit(Now now, const Tenant& ten
   v1::MetadataRecord record;
   if (tenant.settings->generation() != generation_) {
     v1::TenantRecord& jump = *record.mutable_tenant() = tenant.ToRecord();
-    tenants::DrawMissingSecret(random_, jump);
+    tenants::DrawMissingSecret(secure_bytes_, random_, jump);
     jump.set_change(tenants::Jump(jump, generation_, now.wall_ms)
                         ? "jump to a new revision"
                         : "jump by a fixed distance, because a clock is or was wrong");

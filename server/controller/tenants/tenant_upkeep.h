@@ -4,6 +4,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "server/base/time.h"
@@ -25,8 +26,13 @@ class TenantUpkeep {
 
   // One record applies or drops about `slice` changes.
   TenantUpkeep(Plan& plan, const TenantRoom& room, Random& random, uint64_t generation,
-               int32_t slice)
-      : plan_(plan), room_(room), random_(random), generation_(generation), slice_(slice) {}
+               int32_t slice, std::string (*secure_bytes)())
+      : plan_(plan),
+        room_(room),
+        random_(random),
+        secure_bytes_(secure_bytes),
+        generation_(generation),
+        slice_(slice) {}
 
   // Schedules a visit of the tenant, unless one is scheduled.
   void Note(TimePoint due, TenantId id);
@@ -64,6 +70,7 @@ class TenantUpkeep {
   Plan& plan_;
   const TenantRoom& room_;
   Random& random_;
+  std::string (*const secure_bytes_)();
   const uint64_t generation_;
   const int32_t slice_;
   Offset appended_end_;

@@ -16,8 +16,6 @@
 #include <utility>
 #include <vector>
 
-#include "client/common/scram/scram.h"
-#include "server/base/check.h"
 #include "server/base/errors.h"
 #include "server/base/heartbeat.h"
 #include "server/base/log.h"
@@ -34,6 +32,7 @@
 #include "server/runtime/clock.h"
 #include "server/runtime/fair_queue.h"
 #include "server/security/certificate_owner.h"
+#include "server/security/secure_bytes.h"
 
 namespace kvorum::kafka {
 namespace {
@@ -431,11 +430,7 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
       Post([done, is_correct = work()] { done(is_correct); });
     });
   }
-  std::string RandomBytes() override {
-    std::string bytes = DrawSalt();
-    KVORUM_CHECK(!bytes.empty(), "OpenSSL's random generator failed");
-    return bytes;
-  }
+  std::string RandomBytes() override { return SecureBytes(); }
 
   const std::function<void(std::optional<Validity>)> on_first_expiry_;
   const std::function<void(const std::string&)> on_refusal_;

@@ -83,10 +83,11 @@ v1::TenantRecord Tenant::ToRecord() const {
   return record;
 }
 
-void DrawMissingSecret(Random& random, v1::TenantRecord& record) {
+void DrawMissingSecret(std::string (*secure_bytes)(), Random& random, v1::TenantRecord& record) {
   constexpr size_t kSecretBytes = 32;
   while (record.secret().size() < kSecretBytes) {
-    record.mutable_secret()->push_back(static_cast<char>(random.Next()));
+    *record.mutable_secret() +=
+        secure_bytes != nullptr ? secure_bytes() : std::string(1, static_cast<char>(random.Next()));
   }
 }
 

@@ -70,7 +70,8 @@ struct Tenant {
 bool Jump(v1::TenantRecord& record, uint64_t generation, int64_t wall_ms);
 
 // Draws the secret that signs tokens, unless `record` has one. A backup omits it.
-void DrawMissingSecret(Random& random, v1::TenantRecord& record);
+// `random` is used only if `secure_bytes` is null, because its seed and its outputs are public.
+void DrawMissingSecret(std::string (*secure_bytes)(), Random& random, v1::TenantRecord& record);
 
 // Returns the distance of a jump from the base revision.
 int64_t JumpDistance(int64_t wall_ms);
