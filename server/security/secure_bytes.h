@@ -4,7 +4,7 @@
 
 namespace kvorum {
 
-// Returns 16 bytes that nobody can predict. It ends the process if OpenSSL cannot provide them.
+// Returns 16 cryptographically secure random bytes. It ends the process if OpenSSL fails.
 std::string SecureBytes();
 
 }  // namespace kvorum

@@ -77,7 +77,7 @@ struct CommandPolicy {
   // If set, it fails for a change of broker configs that this controller cannot apply to itself.
   std::function<absl::Status(const ConfigsImage& before, const ConfigsImage& after)>
       check_own_configs = nullptr;
-  // Returns some bytes that nobody can predict. It is null in tests that must repeat from a seed.
+  // Returns cryptographically secure random bytes. It is null in tests that repeat from a seed.
   std::string (*secure_bytes)() = nullptr;
 };
 

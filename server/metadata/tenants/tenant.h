@@ -70,7 +70,7 @@ struct Tenant {
 bool Jump(v1::TenantRecord& record, uint64_t generation, int64_t wall_ms);
 
 // Draws the secret that signs tokens, unless `record` has one. A backup omits it.
-// `random` is used only if `secure_bytes` is null, because its seed and its outputs are public.
+// Only tests may pass a null `secure_bytes`. The secret then comes from the predictable `random`.
 void DrawMissingSecret(std::string (*secure_bytes)(), Random& random, v1::TenantRecord& record);
 
 // Returns the distance of a jump from the base revision.
