@@ -64,7 +64,7 @@ class TablesTest(unittest.TestCase):
 class ExamplesTest(unittest.TestCase):
     def test_those_in_python_print_what_they_say(self):
         quorum = self.enterContext(Quorum(BIN, size=1))
-        for page in (BROKER_PAGE, ERRORS_PAGE, "client/python/README.md", "docs/development/partitioned-services.md",
+        for page in (BROKER_PAGE, ERRORS_PAGE, "docs/development/python.md", "docs/development/partitioned-services.md",
                      "docs/development/store.md"):
             examples = re.findall(r"```python\n(.*?)```", read(page), re.DOTALL)
             self.assertTrue(examples)

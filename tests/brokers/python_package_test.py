@@ -13,7 +13,8 @@ from pathlib import Path
 from harness import TOP, Quorum, run
 
 BIN = Path(sys.argv.pop(1))
-EXAMPLES = re.findall(r"```python\n(.*?)```", (TOP / "client/python/README.md").read_text(encoding="utf-8"), re.DOTALL)
+PAGE = (TOP / "docs/development/python.md").read_text(encoding="utf-8")
+EXAMPLES = re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL)
 # mypy --strict reports every unnecessary `type: ignore`.
 MISTAKES = """
 import kvorum

@@ -40,8 +40,8 @@ class ConsumerTest(unittest.TestCase):
         sources = project / "src/main/java"
         sources.mkdir(parents=True)
         shutil.copy(TOP / "tests/released/6d3d5cd/Consumer.java", sources)
-        readme = (TOP / "client/java/README.md").read_text(encoding="utf-8")
-        dependency, = re.findall("```xml\n(.*?)```", readme, re.DOTALL)
+        page = (TOP / "docs/development/java.md").read_text(encoding="utf-8")
+        dependency, = re.findall("```xml\n(.*?)```", page, re.DOTALL)
         (project / "pom.xml").write_text(POM.format(dependency=dependency), encoding="utf-8")
         run(*MAVEN, "compile", "dependency:build-classpath", "-Dmdep.outputFile=classpath", cwd=project)
         jars = (project / "classpath").read_text(encoding="utf-8")

@@ -15,7 +15,7 @@ from terminal import Terminal
 BIN = Path(sys.argv[1]).resolve()
 TOOLS = BIN / "etcd-tools"
 PATH = f"{BIN}:{TOOLS}:{os.environ['PATH']}"
-GUIDE = (TOP / "docs/etcd/guide.md").read_text(encoding="utf-8")
+GUIDE = (TOP / "docs/etcd/tenants.md").read_text(encoding="utf-8")
 INSPECTION = (TOP / "docs/etcd/inspect.md").read_text(encoding="utf-8")
 RUNBOOKS = (TOP / "docs/etcd/migration.md").read_text(encoding="utf-8")
 

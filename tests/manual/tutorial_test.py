@@ -13,7 +13,7 @@ from pathlib import Path
 from harness import TOP, Sandbox
 from terminal import Terminal, copy_clients
 
-TUTORIAL = "docs/tutorial.md"
+TUTORIAL = "docs/services/try.md"
 
 
 def main(bin_dir: str, path: str = TUTORIAL) -> None:

@@ -9,7 +9,7 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The examples of the client's README are compiled and run as one program. */
+/** The examples of the client's page in the manual are compiled and run as one program. */
 public class ManualTest {
   @RegisterExtension final LocalCluster cluster = new LocalCluster();
 
@@ -17,7 +17,7 @@ public class ManualTest {
   public void examplesRun() throws Exception {
     cluster.start(1);
     cluster.leader();
-    String manual = Files.readString(Path.of("../../client/java/README.md"));
+    String manual = Files.readString(Path.of("../../docs/development/java.md"));
     var imports = new StringBuilder();
     var body = new StringBuilder();
     Pattern.compile("```java\n(.*?)```", Pattern.DOTALL).matcher(manual).results()
