@@ -59,6 +59,7 @@ struct ServerConfig {
   std::optional<HostPort> etcd_listener;    // absent: none
   std::optional<HostPort> etcd_advertised;  // absent: the listener or host name
   std::string etcd_tls_directory;           // empty: as for gRPC clients; "off": plaintext
+  std::string etcd_certificates_directory;  // empty: no port has a certificate of its own
   // The range of the tenants' own ports, or zeros. This controller adds the offset to each.
   int32_t etcd_first_tenant_port = 0;
   int32_t etcd_last_tenant_port = 0;

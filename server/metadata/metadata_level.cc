@@ -22,7 +22,8 @@ int32_t LevelOfFirst(const Image& image) {
 }
 
 bool NeedsProtectionLevel(const v1::TenantRecord& tenant) {
-  return tenant.is_open_confirmed() || tenant.longest_lease_seconds() != 0 ||
+  return tenant.is_open_confirmed() || tenant.longest_lease_seconds() != 0 || tenant.is_frozen() ||
+         !tenant.server_certificate().empty() || !tenant.advertised_urls().empty() ||
          std::ranges::any_of(tenant.bindings(), [](const v1::TenantBinding& binding) {
            return !binding.password().export_hash().empty();
          });

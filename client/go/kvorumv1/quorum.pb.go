@@ -90,42 +90,49 @@ type DataPlaneStatus_TenantProblem_Cause int32
 
 const (
 	DataPlaneStatus_TenantProblem_CAUSE_UNSPECIFIED DataPlaneStatus_TenantProblem_Cause = 0
-	DataPlaneStatus_TenantProblem_CAUSE_IMPORT      DataPlaneStatus_TenantProblem_Cause = 1 // it does not serve until an import finishes
-	DataPlaneStatus_TenantProblem_CAUSE_FULL        DataPlaneStatus_TenantProblem_Cause = 2 // its keys leave no room for a large write
-	DataPlaneStatus_TenantProblem_CAUSE_KEYS        DataPlaneStatus_TenantProblem_Cause = 3 // they have used at least 80% of their limit
-	DataPlaneStatus_TenantProblem_CAUSE_LEASES      DataPlaneStatus_TenantProblem_Cause = 4 // likewise
-	DataPlaneStatus_TenantProblem_CAUSE_SHARED_PORT DataPlaneStatus_TenantProblem_Cause = 5 // it is anonymous, and other tenants use its port
-	DataPlaneStatus_TenantProblem_CAUSE_HISTORY     DataPlaneStatus_TenantProblem_Cause = 6 // its history is nearly full, and holds less than five minutes
-	DataPlaneStatus_TenantProblem_CAUSE_OPEN        DataPlaneStatus_TenantProblem_Cause = 7 // strangers can write, although it has a password or a client CA
-	DataPlaneStatus_TenantProblem_CAUSE_LOCK_WAIT   DataPlaneStatus_TenantProblem_Cause = 8 // it waits for the holders of locks that a restore or an import ends
-	DataPlaneStatus_TenantProblem_CAUSE_CA_EXPIRY   DataPlaneStatus_TenantProblem_Cause = 9 // one of its client CAs expires within a week, or has expired
+	DataPlaneStatus_TenantProblem_CAUSE_IMPORT      DataPlaneStatus_TenantProblem_Cause = 1  // it does not serve until an import finishes
+	DataPlaneStatus_TenantProblem_CAUSE_FULL        DataPlaneStatus_TenantProblem_Cause = 2  // its keys leave no room for a large write
+	DataPlaneStatus_TenantProblem_CAUSE_KEYS        DataPlaneStatus_TenantProblem_Cause = 3  // they have used at least 80% of their limit
+	DataPlaneStatus_TenantProblem_CAUSE_LEASES      DataPlaneStatus_TenantProblem_Cause = 4  // likewise
+	DataPlaneStatus_TenantProblem_CAUSE_SHARED_PORT DataPlaneStatus_TenantProblem_Cause = 5  // it is anonymous, and other tenants use its port
+	DataPlaneStatus_TenantProblem_CAUSE_HISTORY     DataPlaneStatus_TenantProblem_Cause = 6  // its history is nearly full, and holds less than five minutes
+	DataPlaneStatus_TenantProblem_CAUSE_OPEN        DataPlaneStatus_TenantProblem_Cause = 7  // strangers can write, although it has a password or a client CA
+	DataPlaneStatus_TenantProblem_CAUSE_LOCK_WAIT   DataPlaneStatus_TenantProblem_Cause = 8  // it waits for the holders of locks that a restore or an import ends
+	DataPlaneStatus_TenantProblem_CAUSE_CA_EXPIRY   DataPlaneStatus_TenantProblem_Cause = 9  // one of its client CAs expires within a week, or has expired
+	DataPlaneStatus_TenantProblem_CAUSE_FROZEN      DataPlaneStatus_TenantProblem_Cause = 10 // it does not serve until it is thawed
+	// The leader cannot load its port's own server certificate, or that expires within a week.
+	DataPlaneStatus_TenantProblem_CAUSE_SERVER_CERTIFICATE DataPlaneStatus_TenantProblem_Cause = 11
 )
 
 // Enum value maps for DataPlaneStatus_TenantProblem_Cause.
 var (
 	DataPlaneStatus_TenantProblem_Cause_name = map[int32]string{
-		0: "CAUSE_UNSPECIFIED",
-		1: "CAUSE_IMPORT",
-		2: "CAUSE_FULL",
-		3: "CAUSE_KEYS",
-		4: "CAUSE_LEASES",
-		5: "CAUSE_SHARED_PORT",
-		6: "CAUSE_HISTORY",
-		7: "CAUSE_OPEN",
-		8: "CAUSE_LOCK_WAIT",
-		9: "CAUSE_CA_EXPIRY",
+		0:  "CAUSE_UNSPECIFIED",
+		1:  "CAUSE_IMPORT",
+		2:  "CAUSE_FULL",
+		3:  "CAUSE_KEYS",
+		4:  "CAUSE_LEASES",
+		5:  "CAUSE_SHARED_PORT",
+		6:  "CAUSE_HISTORY",
+		7:  "CAUSE_OPEN",
+		8:  "CAUSE_LOCK_WAIT",
+		9:  "CAUSE_CA_EXPIRY",
+		10: "CAUSE_FROZEN",
+		11: "CAUSE_SERVER_CERTIFICATE",
 	}
 	DataPlaneStatus_TenantProblem_Cause_value = map[string]int32{
-		"CAUSE_UNSPECIFIED": 0,
-		"CAUSE_IMPORT":      1,
-		"CAUSE_FULL":        2,
-		"CAUSE_KEYS":        3,
-		"CAUSE_LEASES":      4,
-		"CAUSE_SHARED_PORT": 5,
-		"CAUSE_HISTORY":     6,
-		"CAUSE_OPEN":        7,
-		"CAUSE_LOCK_WAIT":   8,
-		"CAUSE_CA_EXPIRY":   9,
+		"CAUSE_UNSPECIFIED":        0,
+		"CAUSE_IMPORT":             1,
+		"CAUSE_FULL":               2,
+		"CAUSE_KEYS":               3,
+		"CAUSE_LEASES":             4,
+		"CAUSE_SHARED_PORT":        5,
+		"CAUSE_HISTORY":            6,
+		"CAUSE_OPEN":               7,
+		"CAUSE_LOCK_WAIT":          8,
+		"CAUSE_CA_EXPIRY":          9,
+		"CAUSE_FROZEN":             10,
+		"CAUSE_SERVER_CERTIFICATE": 11,
 	}
 )
 
@@ -2990,7 +2997,7 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x05cause\x18\x01 \x01(\tR\x05cause\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x120\n" +
 	"\x14empty_data_directory\x18\x03 \x01(\bR\x12emptyDataDirectory\x12,\n" +
-	"\x12other_directory_id\x18\x04 \x01(\tR\x10otherDirectoryId\"\xc0\x1e\n" +
+	"\x12other_directory_id\x18\x04 \x01(\tR\x10otherDirectoryId\"\xf0\x1e\n" +
 	"\x0fDataPlaneStatus\x12!\n" +
 	"\fbroker_count\x18\x01 \x01(\x05R\vbrokerCount\x12.\n" +
 	"\x13active_broker_count\x18\x02 \x01(\x05R\x11activeBrokerCount\x12%\n" +
@@ -3044,12 +3051,12 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\x0ehistory_memory\x18\x03 \x01(\x03R\rhistoryMemory\x12(\n" +
 	"\x10memory_at_limits\x18\x04 \x01(\x03R\x0ememoryAtLimits\x12$\n" +
 	"\x0edisk_at_limits\x18\x05 \x01(\x03R\fdiskAtLimits\x12\x1b\n" +
-	"\tdisk_size\x18\x06 \x01(\x03R\bdiskSize\x1a\xe6\x02\n" +
+	"\tdisk_size\x18\x06 \x01(\x03R\bdiskSize\x1a\x96\x03\n" +
 	"\rTenantProblem\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12D\n" +
 	"\x05cause\x18\x02 \x01(\x0e2..kvorum.v1.DataPlaneStatus.TenantProblem.CauseR\x05cause\x12\x18\n" +
 	"\apercent\x18\x03 \x01(\x03R\apercent\x12\x18\n" +
-	"\aseconds\x18\x04 \x01(\x03R\aseconds\"\xc6\x01\n" +
+	"\aseconds\x18\x04 \x01(\x03R\aseconds\"\xf6\x01\n" +
 	"\x05Cause\x12\x15\n" +
 	"\x11CAUSE_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fCAUSE_IMPORT\x10\x01\x12\x0e\n" +
@@ -3063,7 +3070,10 @@ const file_kvorum_v1_quorum_proto_rawDesc = "" +
 	"\n" +
 	"CAUSE_OPEN\x10\a\x12\x13\n" +
 	"\x0fCAUSE_LOCK_WAIT\x10\b\x12\x13\n" +
-	"\x0fCAUSE_CA_EXPIRY\x10\t\x1a\x91\x01\n" +
+	"\x0fCAUSE_CA_EXPIRY\x10\t\x12\x10\n" +
+	"\fCAUSE_FROZEN\x10\n" +
+	"\x12\x1c\n" +
+	"\x18CAUSE_SERVER_CERTIFICATE\x10\v\x1a\x91\x01\n" +
 	"\x12DeclinedPartitions\x12\x1b\n" +
 	"\tbroker_id\x18\x01 \x01(\x05R\bbrokerId\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12+\n" +

@@ -5430,11 +5430,16 @@ type TenantRecord struct {
 	Roles               []*TenantRole          `protobuf:"bytes,20,rep,name=roles,proto3" json:"roles,omitempty"`                                                         // sorted by name
 	AuthChanges         int64                  `protobuf:"varint,21,opt,name=auth_changes,json=authChanges,proto3" json:"auth_changes,omitempty"`                         // counts the changes through etcd's Auth service
 	KeepHistoryMs       *int64                 `protobuf:"varint,22,opt,name=keep_history_ms,json=keepHistoryMs,proto3,oneof" json:"keep_history_ms,omitempty"`           // see TenantLimits; absent for the default
-	// These two need level 13.
+	// The following fields need level 13.
 	IsOpenConfirmed     bool  `protobuf:"varint,23,opt,name=is_open_confirmed,json=isOpenConfirmed,proto3" json:"is_open_confirmed,omitempty"`             // the operator wants strangers to write beside credentials
 	LongestLeaseSeconds int64 `protobuf:"varint,24,opt,name=longest_lease_seconds,json=longestLeaseSeconds,proto3" json:"longest_lease_seconds,omitempty"` // of all leases of up to five minutes that it has granted
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// It serves no client and expires no lease. That is independent of `state`, so an import keeps it.
+	IsFrozen          bool     `protobuf:"varint,25,opt,name=is_frozen,json=isFrozen,proto3" json:"is_frozen,omitempty"`
+	IsUnusedImport    bool     `protobuf:"varint,26,opt,name=is_unused_import,json=isUnusedImport,proto3" json:"is_unused_import,omitempty"`       // it has been frozen since its last import finished
+	ServerCertificate string   `protobuf:"bytes,27,opt,name=server_certificate,json=serverCertificate,proto3" json:"server_certificate,omitempty"` // see TenantPort
+	AdvertisedUrls    []string `protobuf:"bytes,28,rep,name=advertised_urls,json=advertisedUrls,proto3" json:"advertised_urls,omitempty"`          // likewise
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *TenantRecord) Reset() {
@@ -5633,6 +5638,34 @@ func (x *TenantRecord) GetLongestLeaseSeconds() int64 {
 		return x.LongestLeaseSeconds
 	}
 	return 0
+}
+
+func (x *TenantRecord) GetIsFrozen() bool {
+	if x != nil {
+		return x.IsFrozen
+	}
+	return false
+}
+
+func (x *TenantRecord) GetIsUnusedImport() bool {
+	if x != nil {
+		return x.IsUnusedImport
+	}
+	return false
+}
+
+func (x *TenantRecord) GetServerCertificate() string {
+	if x != nil {
+		return x.ServerCertificate
+	}
+	return ""
+}
+
+func (x *TenantRecord) GetAdvertisedUrls() []string {
+	if x != nil {
+		return x.AdvertisedUrls
+	}
+	return nil
 }
 
 // Removes a tenant that has no content.
@@ -7840,7 +7873,7 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1b\n" +
 	"\trange_end\x18\x02 \x01(\fR\brangeEnd\x12\x14\n" +
 	"\x05reads\x18\x03 \x01(\bR\x05reads\x12\x16\n" +
-	"\x06writes\x18\x04 \x01(\bR\x06writes\"\xe2\x06\n" +
+	"\x06writes\x18\x04 \x01(\bR\x06writes\"\x81\b\n" +
 	"\fTenantRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
@@ -7869,7 +7902,11 @@ const file_kvorum_v1_record_proto_rawDesc = "" +
 	"\fauth_changes\x18\x15 \x01(\x03R\vauthChanges\x12+\n" +
 	"\x0fkeep_history_ms\x18\x16 \x01(\x03H\x00R\rkeepHistoryMs\x88\x01\x01\x12*\n" +
 	"\x11is_open_confirmed\x18\x17 \x01(\bR\x0fisOpenConfirmed\x122\n" +
-	"\x15longest_lease_seconds\x18\x18 \x01(\x03R\x13longestLeaseSecondsB\x12\n" +
+	"\x15longest_lease_seconds\x18\x18 \x01(\x03R\x13longestLeaseSeconds\x12\x1b\n" +
+	"\tis_frozen\x18\x19 \x01(\bR\bisFrozen\x12(\n" +
+	"\x10is_unused_import\x18\x1a \x01(\bR\x0eisUnusedImport\x12-\n" +
+	"\x12server_certificate\x18\x1b \x01(\tR\x11serverCertificate\x12'\n" +
+	"\x0fadvertised_urls\x18\x1c \x03(\tR\x0eadvertisedUrlsB\x12\n" +
 	"\x10_keep_history_ms\"E\n" +
 	"\x12RemoveTenantRecord\x12\x1b\n" +
 	"\ttenant_id\x18\x01 \x01(\x06R\btenantId\x12\x12\n" +

@@ -262,8 +262,14 @@ type TenantPort struct {
 	// users by their common names.
 	ClientCa            *string `protobuf:"bytes,2,opt,name=client_ca,json=clientCa,proto3,oneof" json:"client_ca,omitempty"`
 	RequiresCertificate *bool   `protobuf:"varint,3,opt,name=requires_certificate,json=requiresCertificate,proto3,oneof" json:"requires_certificate,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// The subdirectory of each controller's etcd-certificates-directory that holds the port's own
+	// server certificate, or empty for the listener's certificate.
+	ServerCertificate *string `protobuf:"bytes,4,opt,name=server_certificate,json=serverCertificate,proto3,oneof" json:"server_certificate,omitempty"`
+	// Up to 16 URLs, separated by commas, that the member list reports instead of the controllers'
+	// addresses. Empty for none.
+	AdvertisedUrls *string `protobuf:"bytes,5,opt,name=advertised_urls,json=advertisedUrls,proto3,oneof" json:"advertised_urls,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *TenantPort) Reset() {
@@ -315,6 +321,20 @@ func (x *TenantPort) GetRequiresCertificate() bool {
 		return *x.RequiresCertificate
 	}
 	return false
+}
+
+func (x *TenantPort) GetServerCertificate() string {
+	if x != nil && x.ServerCertificate != nil {
+		return *x.ServerCertificate
+	}
+	return ""
+}
+
+func (x *TenantPort) GetAdvertisedUrls() string {
+	if x != nil && x.AdvertisedUrls != nil {
+		return *x.AdvertisedUrls
+	}
+	return ""
 }
 
 // Creates a binding, or changes only the parts of it that are set.
@@ -428,13 +448,18 @@ type TenantInfo struct {
 	HistoryBytes      int64                  `protobuf:"varint,10,opt,name=history_bytes,json=historyBytes,proto3" json:"history_bytes,omitempty"`
 	LeaseCount        int64                  `protobuf:"varint,11,opt,name=lease_count,json=leaseCount,proto3" json:"lease_count,omitempty"`
 	// The bytes that each controller needs if the tenant reaches its limits.
-	MemoryAtLimits  int64                `protobuf:"varint,20,opt,name=memory_at_limits,json=memoryAtLimits,proto3" json:"memory_at_limits,omitempty"`
-	DiskAtLimits    int64                `protobuf:"varint,21,opt,name=disk_at_limits,json=diskAtLimits,proto3" json:"disk_at_limits,omitempty"`
-	Port            *TenantPort          `protobuf:"bytes,12,opt,name=port,proto3" json:"port,omitempty"`
-	StrangerAccess  TenantStrangerAccess `protobuf:"varint,13,opt,name=stranger_access,json=strangerAccess,proto3,enum=kvorum.v1.TenantStrangerAccess" json:"stranger_access,omitempty"`
-	IsOpenConfirmed bool                 `protobuf:"varint,14,opt,name=is_open_confirmed,json=isOpenConfirmed,proto3" json:"is_open_confirmed,omitempty"` // see TenantRecord
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	MemoryAtLimits int64                `protobuf:"varint,20,opt,name=memory_at_limits,json=memoryAtLimits,proto3" json:"memory_at_limits,omitempty"`
+	DiskAtLimits   int64                `protobuf:"varint,21,opt,name=disk_at_limits,json=diskAtLimits,proto3" json:"disk_at_limits,omitempty"`
+	Port           *TenantPort          `protobuf:"bytes,12,opt,name=port,proto3" json:"port,omitempty"`
+	StrangerAccess TenantStrangerAccess `protobuf:"varint,13,opt,name=stranger_access,json=strangerAccess,proto3,enum=kvorum.v1.TenantStrangerAccess" json:"stranger_access,omitempty"`
+	// See TenantRecord for these three.
+	IsOpenConfirmed bool `protobuf:"varint,14,opt,name=is_open_confirmed,json=isOpenConfirmed,proto3" json:"is_open_confirmed,omitempty"`
+	IsFrozen        bool `protobuf:"varint,15,opt,name=is_frozen,json=isFrozen,proto3" json:"is_frozen,omitempty"`
+	IsUnusedImport  bool `protobuf:"varint,16,opt,name=is_unused_import,json=isUnusedImport,proto3" json:"is_unused_import,omitempty"`
+	// After a restore or a recovery, it waits for `cluster resume` or for the holders of its locks.
+	IsHeld        bool `protobuf:"varint,17,opt,name=is_held,json=isHeld,proto3" json:"is_held,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TenantInfo) Reset() {
@@ -575,6 +600,27 @@ func (x *TenantInfo) GetStrangerAccess() TenantStrangerAccess {
 func (x *TenantInfo) GetIsOpenConfirmed() bool {
 	if x != nil {
 		return x.IsOpenConfirmed
+	}
+	return false
+}
+
+func (x *TenantInfo) GetIsFrozen() bool {
+	if x != nil {
+		return x.IsFrozen
+	}
+	return false
+}
+
+func (x *TenantInfo) GetIsUnusedImport() bool {
+	if x != nil {
+		return x.IsUnusedImport
+	}
+	return false
+}
+
+func (x *TenantInfo) GetIsHeld() bool {
+	if x != nil {
+		return x.IsHeld
 	}
 	return false
 }
@@ -745,8 +791,13 @@ type AlterTenantRequest struct {
 	// naming User:ANONYMOUS, if it combines it with a password, a user or a client CA, or if it opens
 	// a port that a protected tenant has left. It also confirms a combination that is stored.
 	AllowAnonymous bool `protobuf:"varint,9,opt,name=allow_anonymous,json=allowAnonymous,proto3" json:"allow_anonymous,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Freezes or thaws the tenant. A frozen tenant serves no client and expires no lease, and only an
+	// import changes its keys. A thaw gives every lease its full time to live. It needs level 13.
+	Frozen *bool `protobuf:"varint,10,opt,name=frozen,proto3,oneof" json:"frozen,omitempty"`
+	// If not 0, the request fails with INVALID_UPDATE_VERSION unless the tenant has this revision.
+	ExpectedRevision int64 `protobuf:"varint,11,opt,name=expected_revision,json=expectedRevision,proto3" json:"expected_revision,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *AlterTenantRequest) Reset() {
@@ -840,6 +891,20 @@ func (x *AlterTenantRequest) GetAllowAnonymous() bool {
 		return x.AllowAnonymous
 	}
 	return false
+}
+
+func (x *AlterTenantRequest) GetFrozen() bool {
+	if x != nil && x.Frozen != nil {
+		return *x.Frozen
+	}
+	return false
+}
+
+func (x *AlterTenantRequest) GetExpectedRevision() int64 {
+	if x != nil {
+		return x.ExpectedRevision
+	}
+	return 0
 }
 
 type AlterTenantResponse struct {
@@ -2100,9 +2165,12 @@ type ImportTenantRequest_Begin struct {
 	Size               *ImportTenantRequest_Size `protobuf:"bytes,10,opt,name=size,proto3" json:"size,omitempty"`
 	LockHoldersStopped bool                      `protobuf:"varint,11,opt,name=lock_holders_stopped,json=lockHoldersStopped,proto3" json:"lock_holders_stopped,omitempty"` // skips the wait of ImportTenantResponse.lock_wait_ms
 	// The distinct times to live of the file's leases, for the wait of a tenant that is recreated.
-	LeaseSeconds  []int64 `protobuf:"varint,12,rep,packed,name=lease_seconds,json=leaseSeconds,proto3" json:"lease_seconds,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	LeaseSeconds []int64 `protobuf:"varint,12,rep,packed,name=lease_seconds,json=leaseSeconds,proto3" json:"lease_seconds,omitempty"`
+	// The step is refused unless the tenant is frozen. The content of an earlier import that no
+	// client has used is then deleted even without `replace`.
+	RequiresFrozen bool `protobuf:"varint,13,opt,name=requires_frozen,json=requiresFrozen,proto3" json:"requires_frozen,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ImportTenantRequest_Begin) Reset() {
@@ -2168,6 +2236,13 @@ func (x *ImportTenantRequest_Begin) GetLeaseSeconds() []int64 {
 		return x.LeaseSeconds
 	}
 	return nil
+}
+
+func (x *ImportTenantRequest_Begin) GetRequiresFrozen() bool {
+	if x != nil {
+		return x.RequiresFrozen
+	}
+	return false
 }
 
 // At most 10,000 items and 3.5 MiB. Sending a step again changes nothing.
@@ -2603,15 +2678,19 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\n" +
 	"max_leases\x18\x03 \x01(\x03R\tmaxLeases\x12+\n" +
 	"\x0fkeep_history_ms\x18\x04 \x01(\x03H\x00R\rkeepHistoryMs\x88\x01\x01B\x12\n" +
-	"\x10_keep_history_ms\"\xa1\x01\n" +
+	"\x10_keep_history_ms\"\xae\x02\n" +
 	"\n" +
 	"TenantPort\x12\x12\n" +
 	"\x04port\x18\x01 \x01(\tR\x04port\x12 \n" +
 	"\tclient_ca\x18\x02 \x01(\tH\x00R\bclientCa\x88\x01\x01\x126\n" +
-	"\x14requires_certificate\x18\x03 \x01(\bH\x01R\x13requiresCertificate\x88\x01\x01B\f\n" +
+	"\x14requires_certificate\x18\x03 \x01(\bH\x01R\x13requiresCertificate\x88\x01\x01\x122\n" +
+	"\x12server_certificate\x18\x04 \x01(\tH\x02R\x11serverCertificate\x88\x01\x01\x12,\n" +
+	"\x0fadvertised_urls\x18\x05 \x01(\tH\x03R\x0eadvertisedUrls\x88\x01\x01B\f\n" +
 	"\n" +
 	"_client_caB\x17\n" +
-	"\x15_requires_certificate\"\xc9\x02\n" +
+	"\x15_requires_certificateB\x15\n" +
+	"\x13_server_certificateB\x12\n" +
+	"\x10_advertised_urls\"\xc9\x02\n" +
 	"\x13TenantBindingChange\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12 \n" +
 	"\tread_only\x18\x02 \x01(\bH\x00R\breadOnly\x88\x01\x01\x12=\n" +
@@ -2624,7 +2703,7 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\n" +
 	"_read_onlyB\n" +
 	"\n" +
-	"\b_is_root\"\x95\a\n" +
+	"\b_is_root\"\xf5\a\n" +
 	"\n" +
 	"TenantInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
@@ -2644,7 +2723,10 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\x0edisk_at_limits\x18\x15 \x01(\x03R\fdiskAtLimits\x12)\n" +
 	"\x04port\x18\f \x01(\v2\x15.kvorum.v1.TenantPortR\x04port\x12H\n" +
 	"\x0fstranger_access\x18\r \x01(\x0e2\x1f.kvorum.v1.TenantStrangerAccessR\x0estrangerAccess\x12*\n" +
-	"\x11is_open_confirmed\x18\x0e \x01(\bR\x0fisOpenConfirmed\x1a\x93\x02\n" +
+	"\x11is_open_confirmed\x18\x0e \x01(\bR\x0fisOpenConfirmed\x12\x1b\n" +
+	"\tis_frozen\x18\x0f \x01(\bR\bisFrozen\x12(\n" +
+	"\x10is_unused_import\x18\x10 \x01(\bR\x0eisUnusedImport\x12\x17\n" +
+	"\ais_held\x18\x11 \x01(\bR\x06isHeld\x1a\x93\x02\n" +
 	"\aBinding\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x1b\n" +
 	"\tread_only\x18\x02 \x01(\bR\breadOnly\x12!\n" +
@@ -2670,7 +2752,7 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\x0fallow_anonymous\x18\b \x01(\bR\x0eallowAnonymous\"x\n" +
 	"\x14CreateTenantResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12-\n" +
-	"\x06tenant\x18\x02 \x01(\v2\x15.kvorum.v1.TenantInfoR\x06tenant\"\xff\x02\n" +
+	"\x06tenant\x18\x02 \x01(\v2\x15.kvorum.v1.TenantInfoR\x06tenant\"\xd4\x03\n" +
 	"\x12AlterTenantRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
@@ -2681,7 +2763,11 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\aoptions\x18\x06 \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\x12)\n" +
 	"\x04port\x18\a \x01(\v2\x15.kvorum.v1.TenantPortR\x04port\x128\n" +
 	"\achanges\x18\b \x03(\v2\x1e.kvorum.v1.TenantBindingChangeR\achanges\x12'\n" +
-	"\x0fallow_anonymous\x18\t \x01(\bR\x0eallowAnonymous\"w\n" +
+	"\x0fallow_anonymous\x18\t \x01(\bR\x0eallowAnonymous\x12\x1b\n" +
+	"\x06frozen\x18\n" +
+	" \x01(\bH\x00R\x06frozen\x88\x01\x01\x12+\n" +
+	"\x11expected_revision\x18\v \x01(\x03R\x10expectedRevisionB\t\n" +
+	"\a_frozen\"w\n" +
 	"\x13AlterTenantResponse\x121\n" +
 	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\x12-\n" +
 	"\x06tenant\x18\x02 \x01(\v2\x15.kvorum.v1.TenantInfoR\x06tenant\"{\n" +
@@ -2691,7 +2777,7 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x121\n" +
 	"\aoptions\x18\x03 \x01(\v2\x17.kvorum.v1.WriteOptionsR\aoptions\"I\n" +
 	"\x14DeleteTenantResponse\x121\n" +
-	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\"\xa0\t\n" +
+	"\x06header\x18\x01 \x01(\v2\x19.kvorum.v1.ResponseHeaderR\x06header\"\xc9\t\n" +
 	"\x13ImportTenantRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
@@ -2710,14 +2796,15 @@ const file_kvorum_v1_tenant_proto_rawDesc = "" +
 	"\x05bytes\x18\x01 \x01(\x04R\x05bytes\x12\x1b\n" +
 	"\tkey_count\x18\x02 \x01(\x04R\bkeyCount\x12\x1f\n" +
 	"\vlease_count\x18\x03 \x01(\x04R\n" +
-	"leaseCount\x1a\xcd\x01\n" +
+	"leaseCount\x1a\xf6\x01\n" +
 	"\x05Begin\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x03R\brevision\x12\x18\n" +
 	"\areplace\x18\x02 \x01(\bR\areplace\x127\n" +
 	"\x04size\x18\n" +
 	" \x01(\v2#.kvorum.v1.ImportTenantRequest.SizeR\x04size\x120\n" +
 	"\x14lock_holders_stopped\x18\v \x01(\bR\x12lockHoldersStopped\x12#\n" +
-	"\rlease_seconds\x18\f \x03(\x03R\fleaseSeconds\x1ai\n" +
+	"\rlease_seconds\x18\f \x03(\x03R\fleaseSeconds\x12'\n" +
+	"\x0frequires_frozen\x18\r \x01(\bR\x0erequiresFrozen\x1ai\n" +
 	"\aContent\x124\n" +
 	"\x06leases\x18\x01 \x03(\v2\x1c.kvorum.v1.TenantLeaseRecordR\x06leases\x12(\n" +
 	"\x04keys\x18\x02 \x03(\v2\x14.kvorum.v1.TenantKeyR\x04keys\x1aF\n" +
@@ -3003,6 +3090,7 @@ func file_kvorum_v1_tenant_proto_init() {
 	file_kvorum_v1_tenant_proto_msgTypes[0].OneofWrappers = []any{}
 	file_kvorum_v1_tenant_proto_msgTypes[1].OneofWrappers = []any{}
 	file_kvorum_v1_tenant_proto_msgTypes[2].OneofWrappers = []any{}
+	file_kvorum_v1_tenant_proto_msgTypes[6].OneofWrappers = []any{}
 	file_kvorum_v1_tenant_proto_msgTypes[10].OneofWrappers = []any{
 		(*ImportTenantRequest_Begin_)(nil),
 		(*ImportTenantRequest_Content_)(nil),

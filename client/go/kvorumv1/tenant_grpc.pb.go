@@ -38,7 +38,7 @@ type TenantServiceClient interface {
 	// Fails with DUPLICATE_RESOURCE if the name or the port is taken, or the principal has another
 	// tenant.
 	CreateTenant(ctx context.Context, in *CreateTenantRequest, opts ...grpc.CallOption) (*CreateTenantResponse, error)
-	// Changes limits, the port and bindings.
+	// Changes limits, the port and bindings, or freezes or thaws the tenant.
 	AlterTenant(ctx context.Context, in *AlterTenantRequest, opts ...grpc.CallOption) (*AlterTenantResponse, error)
 	// Ends all access at once, and frees the name and the principals. The leader then removes the
 	// content in slices.
@@ -154,7 +154,7 @@ type TenantServiceServer interface {
 	// Fails with DUPLICATE_RESOURCE if the name or the port is taken, or the principal has another
 	// tenant.
 	CreateTenant(context.Context, *CreateTenantRequest) (*CreateTenantResponse, error)
-	// Changes limits, the port and bindings.
+	// Changes limits, the port and bindings, or freezes or thaws the tenant.
 	AlterTenant(context.Context, *AlterTenantRequest) (*AlterTenantResponse, error)
 	// Ends all access at once, and frees the name and the principals. The leader then removes the
 	// content in slices.

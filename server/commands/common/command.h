@@ -74,6 +74,8 @@ struct CommandPolicy {
   // The range from which tenants can have ports. Both are 0 if there is none.
   int32_t first_tenant_port = 0;
   int32_t last_tenant_port = 0;
+  bool is_etcd_plaintext = false;      // this controller has an etcd listener without TLS
+  bool has_etcd_certificates = false;  // it has a directory for the ports' own certificates
   // If set, it fails for a change of broker configs that this controller cannot apply to itself.
   std::function<absl::Status(const ConfigsImage& before, const ConfigsImage& after)>
       check_own_configs = nullptr;
@@ -133,6 +135,7 @@ struct QueryContext {
   const Authorizer* viewer = nullptr;        // whom lists show only what it may see; null: all
   const std::map<int, absl::Status>* refused = nullptr;  // items, by index; null: none
   const ShardReports* shards = nullptr;  // null on a follower
+  uint64_t generation = 0;               // of the cluster
 
   bool Shows(v1::AclOperation operation, v1::AclResourceType type, std::string_view name) const {
     return viewer == nullptr || viewer->Allows(operation, type, name);

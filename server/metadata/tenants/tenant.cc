@@ -9,6 +9,10 @@
 
 namespace kvorum::tenants {
 
+bool Tenant::Serves(uint64_t generation) const {
+  return IsReady(generation) && !settings->is_frozen();
+}
+
 bool Tenant::is_full() const {
   constexpr int64_t kLargestRequestBytes = int64_t{3} << 19;
   const int64_t limit = settings->max_bytes();

@@ -45,10 +45,12 @@ struct Tenant {
   int64_t longest_lease_seconds = 0;             // see TenantRecord
 
   TenantId id() const { return TenantId(settings->id()); }
-  // After a restore or a recovery, a tenant serves only once its revision has jumped.
-  bool Serves(uint64_t generation) const {
+  // After a restore or a recovery, a tenant is ready only once its revision has jumped.
+  bool IsReady(uint64_t generation) const {
     return settings->state() == v1::TENANT_STATE_SERVING && settings->generation() == generation;
   }
+  // Returns true if the tenant is ready and not frozen.
+  bool Serves(uint64_t generation) const;
   // Returns true if less than 5% of the keys' limit is left, and less than the largest request.
   bool is_full() const;
   // Returns null if the principal is not bound to this tenant.
