@@ -40,7 +40,7 @@ CONFIGURATION_INTRODUCTION = """`kvorumd` reads each setting from the first of t
 `kvorumd config` prints the effective values and their sources. Changes take effect after a restart. Durations and
 sizes accept units, such as `9s`, `1h30m` and `20MiB`. An unknown flag or key is an error.
 
-[Sizing and tuning](../operations/sizing.md) and the [annotated settings file](../../deploy/kvorumd.toml) explain how
+[Sizing and tuning](../operations/sizing.md) and the annotated settings file (`deploy/kvorumd.toml`) explain how
 to choose values."""
 
 
