@@ -149,8 +149,8 @@ class ChartAccessTest(unittest.TestCase):
             return {"apiVersion": "v1", "kind": "PersistentVolumeClaim",
                     "metadata": {"name": name, "labels": {"app.kubernetes.io/name": owner}}}
 
-        guide = (ROOT / "docs/etcd/tenants.md").read_text().replace("REGISTRY", "localhost")
-        values = yaml.safe_load(re.search(r"```yaml\n(kvorum:.*?)```", guide, re.S)[1])["kvorum"]
+        page = (ROOT / "docs/etcd/subchart.md").read_text().replace("REGISTRY", "localhost")
+        values = yaml.safe_load(re.search(r"```yaml\n(kvorum:.*?)```", page, re.S)[1])["kvorum"]
         live = [claim("data-prod-etcd-0", "etcd"), claim("data-prod-kvorum-0", "prod-kvorum")]
         manifests = self.render_beside(live, values, "prod")
         self.assertEqual(names(manifests, "StatefulSet"), ["prod-kvorum"])

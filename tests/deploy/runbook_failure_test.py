@@ -61,7 +61,8 @@ def paste(block, failing=""):
             Path(home, name).touch()
         Path(home, "script").write_text(script, encoding="utf-8")
         result = subprocess.run([BASH, "script"], cwd=home, stdin=subprocess.DEVNULL, capture_output=True, timeout=60,
-                                env={"PATH": home, "HOME": home, "EDITOR": "editor", "FAILING": failing}, check=False)
+                                env={"PATH": home, "HOME": home, "EDITOR": "editor", "FAILING": failing,
+                                     "KVORUM_ENDPOINTS": "host-a:7400"}, check=False)
         return script.splitlines(), Path(home, "calls").read_text(encoding="utf-8").splitlines(), result.returncode
 
 

@@ -21,7 +21,7 @@ run_ssh() {
     shift
     pid=$(cat "$tools/../$host/pid" 2>/dev/null) || fail "Could not resolve hostname $host"
     mapfile -t kept < <(env | grep -E '^(PATH|LD_PRELOAD|[A-Z]+SAN_OPTIONS)=')
-    $input | nsenter --target "$pid" --mount --uts env -i --chdir=/run "${kept[@]}" bash -c "$*"
+    $input | nsenter --target "$pid" --mount --uts --net env -i --chdir=/run "${kept[@]}" bash -c "$*"
 }
 
 run_sudo() {
@@ -33,8 +33,11 @@ run_sudo() {
     exec "$@"
 }
 
-# Prints a setting from the unit file.
-setting() { sed -n "s/^$1=//p" "/etc/systemd/system/$unit.service"; }
+# Prints a setting from the unit file, or from the last drop-in file that has it.
+setting() {
+    local file=/etc/systemd/system/$unit.service
+    cat "$file" "$file".d/*.conf 2>/dev/null | sed -n "s/^$1=//p" | tail -n 1
+}
 
 is_running() { [[ -e /run/$unit.pid && ! -e /run/$unit.code ]]; }
 
@@ -83,6 +86,7 @@ watch_unit() {
 run_systemctl() {
     local verb=$1 now=0
     shift
+    [[ $verb != daemon-reload ]] || return 0
     case $1 in
         --now) now=1 && shift ;;
         --property=ExecMainStatus) shift ;;

@@ -163,7 +163,8 @@ RUNBOOKS = (
     ("brokers", "Remove a broker", Night.empty_broker),
     ("backup", "Test a backup", None),
 )
-TESTED_ELSEWHERE = ("docker", "kubernetes", "security")  # in tests/{deploy,kubernetes} and secured_manual_test.py
+# These are run in tests/{deploy,kubernetes,manual} and by secured_manual_test.py.
+TESTED_ELSEWHERE = ("docker", "kubernetes", "production", "security")
 
 
 def read_all_runbooks() -> dict[tuple[str, str], list[typed_manual.Block]]:

@@ -55,7 +55,7 @@ def main() -> None:
         shell = typed_manual.Shell(home, f"{os.path.abspath(sys.argv[1])}:/usr/bin:/bin")
         try:
             run_tutorial(shell, runbooks.pop("Try it on one machine"))
-            run_openssl(shell, runbooks.pop("Issue certificates with OpenSSL"))
+            run_openssl(shell, typed_manual.read_runbooks("production")["Issue certificates"])
             run_revocation(shell, runbooks.pop("Revoke a certificate"))
         finally:
             shell.run("kill $(jobs -p) 2>/dev/null; wait")
