@@ -18,7 +18,8 @@ RULE_PAGES = {
     "API promise": "docs/concepts/guarantees.md",
 }
 SUFFIXES = {".h", ".cc", ".proto", ".py", ".sh", ".txt", ".cmake", ".yml", ".yaml", ".md"}
-LEFT_OUT = {"build", "node_modules", ".git", "released", "check_citations_test.py"}  # released files are frozen
+# Released files are frozen, and the site's own build checks its navigation.
+LEFT_OUT = {"build", "node_modules", ".git", "released", "check_citations_test.py", "mkdocs.yml"}
 FOREIGN_FILES = {"zkSnapShotToolkit.sh"}  # ZooKeeper's; the help of kvorumctl names it without a folder
 
 SECTION = "\u00a7"
