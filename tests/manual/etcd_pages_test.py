@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the examples of the etcd guide, and moves a program's keys from etcd into a tenant and back by the runbooks.
+"""Runs the pages on etcd in the order in which they are read, and moves keys from etcd into a tenant and back.
 
 Usage: etcd_pages_test.py BIN_DIR
 """
@@ -9,20 +9,14 @@ import re
 import sys
 from pathlib import Path
 
-from harness import FREE_PORTS, TOP, Quorum, Sandbox, run, try_run, wait_for
+from harness import FREE_PORTS, TOP, Sandbox, run, try_run, wait_for
+from pages import blocks_of, pages_of_use, read_page
 from terminal import Terminal
 
 BIN = Path(sys.argv[1]).resolve()
 TOOLS = BIN / "etcd-tools"
 PATH = f"{BIN}:{TOOLS}:{os.environ['PATH']}"
-GUIDE = (TOP / "docs/etcd/tenants.md").read_text(encoding="utf-8")
-INSPECTION = (TOP / "docs/etcd/inspect.md").read_text(encoding="utf-8")
 RUNBOOKS = (TOP / "docs/etcd/migration.md").read_text(encoding="utf-8")
-
-
-def blocks_of(page: str) -> list[tuple[str, str]]:
-    """Returns the commands of each `sh` block, with the output that the page shows for them."""
-    return re.findall(r"```sh\n(.*?)```(?:\n\n```text\n(.*?)```)?", page, re.DOTALL)
 
 
 def free_port(box: Sandbox) -> str:
@@ -30,8 +24,8 @@ def free_port(box: Sandbox) -> str:
 
 
 def start_dev_cluster(box: Sandbox, own_port: str) -> tuple[Terminal, str]:
-    """Runs the guide's first command on free ports. Returns a second terminal, and the address for etcd's clients."""
-    [command] = re.findall(r"```bash\n(kvorumd dev.*)\n```", GUIDE)
+    """Starts the first page's controller on free ports. Returns a terminal, and the address for etcd's clients."""
+    [command] = re.findall(r"```bash\n(kvorumd dev.*)\n```", read_page("docs/etcd/try.md"))
     command = command.replace("2401-2410", f"{own_port}-{own_port}")
     address = box.free_address()
     dev = box.spawn(*command.split(), *FREE_PORTS, f"--etcd-listener={address}", env={**os.environ, "PATH": PATH})
@@ -40,31 +34,21 @@ def start_dev_cluster(box: Sandbox, own_port: str) -> tuple[Terminal, str]:
     return Terminal(box, box.folder, PATH=PATH, KVORUM_ENDPOINTS=endpoints), address
 
 
-def follow_guide() -> None:
+def follow_first_pages() -> None:
+    """Pastes the pages before the move into one terminal. production_test.py runs the page that needs real hosts."""
+    pages = pages_of_use("etcd")
+    pages = [page for page in pages[:pages.index("docs/etcd/migration.md")] if page != "docs/etcd/production.md"]
+    assert len(pages) >= 3, pages
     with Sandbox() as box:
         own_port = free_port(box)
         terminal, address = start_dev_cluster(box, own_port)
-        terminal.paste(f"export ETCDCTL_ENDPOINTS={address}")
-        guide = address.join(part.replace("2401", own_port) for part in GUIDE.split("127.0.0.1:2379"))
-        blocks = [block for block in blocks_of(guide) if "https:" not in block[0]]
-        assert len(blocks) > 3
-        for block in blocks:
-            terminal.paste(*block)
-        terminal.paste(f"export ETCDCTL_ENDPOINTS={address}")
-        for block in blocks_of(INSPECTION):
-            terminal.paste(*block)
-
-
-def follow_guide_with_tls() -> None:
-    [(commands, _)] = [block for block in blocks_of(GUIDE) if "https:" in block[0]]
-    quorum = Quorum(BIN, size=1, secure=True)
-    address = quorum.free_address()
-    quorum.flags, quorum.certificate_flags = [f"--etcd-listener={address}"], ["--users", "apiserver"]
-    with quorum:
-        terminal = Terminal(quorum, quorum.certificates, PATH=PATH, KVORUM_ENDPOINTS=quorum.endpoints,
-                            KVORUM_TLS_DIRECTORY="admin")
-        terminal.paste(commands.replace("host-a:2379", address), "OK")
-        terminal.paste("kvorumctl tenant describe kubernetes", "keys: 1 ")
+        terminal.paste(f"export ETCDCTL_ENDPOINTS={address}")  # stands for etcdctl's default
+        for page in pages:
+            text = address.join(part.replace("2401", own_port) for part in read_page(page).split("127.0.0.1:2379"))
+            for block in blocks_of(text):
+                terminal.paste(*block)
+        # A variable that these pages left behind would redirect the commands of the next page.
+        assert re.findall(r"ETCDCTL_\S+", terminal.paste("env")) == [f"ETCDCTL_ENDPOINTS={address}"]
 
 
 def etcdctl(address: str, *words: str) -> str:
@@ -119,6 +103,5 @@ if __name__ == "__main__":
     if not (TOOLS / "etcdutl").exists():
         print("skipped: tests/etcd/build.sh has not built etcd")
         sys.exit(77)
-    follow_guide()
-    follow_guide_with_tls()
+    follow_first_pages()
     follow_runbooks()

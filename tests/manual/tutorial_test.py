@@ -11,6 +11,7 @@ import sys
 from pathlib import Path
 
 from harness import TOP, Sandbox
+from pages import blocks_of
 from terminal import Terminal, copy_clients
 
 TUTORIAL = "docs/services/try.md"
@@ -20,7 +21,7 @@ def main(bin_dir: str, path: str = TUTORIAL) -> None:
     with Sandbox() as box:
         free_port = functools.cache(lambda _: box.free_address().split(":")[1])
         page = re.sub(r"\b(74\d\d|808\d)\b", lambda port: free_port(port[0]), (TOP / path).read_text())
-        blocks = re.findall(r"```sh\n(.*?)```(?:\n\n```text\n(.*?)```)?", page, re.DOTALL)
+        blocks = blocks_of(page)
         assert len(blocks) > 5
         needs_grpcurl = "|".join(["grpcurl", *(f"^{name} " for name in re.findall(r"(\w+)\(\) { grpcurl", page))])
         runnable = [block for block in blocks
