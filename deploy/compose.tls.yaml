@@ -22,7 +22,7 @@ services:
   # Makes them once. In this container the volume lies where the image has a folder of its user, who
   # therefore owns it.
   certificates:
-    image: kvorum:latest
+    image: ${CONTROLLER_IMAGE:-kvorum:latest}
     pull_policy: never
     volumes: ["certificates:/var/lib/kvorum"]
     command:
@@ -54,7 +54,7 @@ services:
     environment:
       KVORUM_TLS_DIRECTORY: /certificates/dev/admin
   reader:
-    image: kvorum:latest
+    image: ${CONTROLLER_IMAGE:-kvorum:latest}
     pull_policy: never
     profiles: [reader]
     entrypoint: [kvorumctl, --endpoints, "controller-1:7400,controller-2:7400,controller-3:7400"]

@@ -6,13 +6,14 @@
 # From this machine, whoever leads:
 #   export KVORUM_ENDPOINTS=127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420
 # Metrics and health are on 7402, 7412 and 7422.
+# To avoid compiling Kvorum, pull a published image, name it in CONTROLLER_IMAGE, and build only broker-1.
 #
 # On an empty volume a controller waits. Nothing that starts by itself initializes: after a lost
 # volume the brokers would meet an empty cluster, and a voter would have forgotten its votes.
 name: kvorum
 
 x-controller: &controller
-  image: kvorum:latest
+  image: ${CONTROLLER_IMAGE:-kvorum:latest}
   # Only controller-1 and broker-1 have a build section, because Compose starts one build for each.
   pull_policy: never
   restart: unless-stopped
@@ -86,7 +87,7 @@ services:
 
   # kvorumctl. Engines that know no profiles start it with the others, so by itself it only looks.
   admin:
-    image: kvorum:latest
+    image: ${CONTROLLER_IMAGE:-kvorum:latest}
     pull_policy: never
     profiles: [admin]
     depends_on: *after-controllers

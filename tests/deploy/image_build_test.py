@@ -20,7 +20,7 @@ class ImageBuildTest(unittest.TestCase):
     def test_one_service_builds_each_image_and_none_pulls_it(self):
         services = [service for path in DEPLOY.glob("compose*.yaml")
                     for service in yaml.safe_load(path.read_text(encoding="utf-8"))["services"].values()
-                    if service.get("image", "").startswith("kvorum")]
+                    if "kvorum" in service.get("image", "")]
         self.assertCountEqual([service["image"] for service in services if "build" in service],
                               {service["image"] for service in services})
         self.assertEqual({service.get("pull_policy") for service in services}, {"never"})
