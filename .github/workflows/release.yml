@@ -1,4 +1,4 @@
-# Tests a tag, builds its artifacts, publishes them as a GitHub release, and tags the Go module.
+# Tests a tag, builds its artifacts, publishes them as a GitHub release and in its registry, and tags the Go module.
 name: Release
 
 on:
@@ -51,6 +51,26 @@ jobs:
           name: kvorum-${{ github.ref_name }}
       - run: sha256sum --check SHA256SUMS
       - run: gh release create "$GITHUB_REF_NAME" --verify-tag --title "Kvorum ${GITHUB_REF_NAME#v}" --notes-file README.md ./*
+
+  push-images-and-chart:
+    needs: publish
+    runs-on: ubuntu-latest # it has skopeo and helm
+    timeout-minutes: 20
+    permissions:
+      contents: read
+      packages: write
+    env:
+      TOKEN: ${{ github.token }}
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
+        with:
+          name: kvorum-${{ github.ref_name }}
+          path: build/artifacts
+      - run: |
+          skopeo login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
+          helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
+          deploy/publish.sh build/artifacts "ghcr.io/$GITHUB_REPOSITORY"
 
   # The push changes nothing if the tag of deploy/release.sh was already pushed, and fails if that tag is at another commit.
   tag-go-module:
