@@ -10,7 +10,8 @@ import sys
 from pathlib import Path
 
 from harness import FREE_PORTS, TOP, Sandbox, run, try_run, wait_for
-from pages import blocks_of, pages_of_use, read_page
+from navigation import pages_of_use
+from pages import blocks_of, read_page
 from terminal import Terminal
 
 BIN = Path(sys.argv[1]).resolve()

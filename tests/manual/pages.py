@@ -1,20 +1,11 @@
-"""Reads the pages of the manual, and their order in the site's navigation."""
+"""Reads the pages of the manual. It needs no packages, because the README's test runs before any are installed."""
 import re
-
-import yaml
 
 from harness import TOP
 
 
 def read_page(page: str) -> str:
     return (TOP / page).read_text(encoding="utf-8")
-
-
-def pages_of_use(use: str) -> list[str]:
-    """Returns the pages of one section of the navigation, in the order in which they are read."""
-    navigation = yaml.safe_load((TOP / "mkdocs.yml").read_text(encoding="utf-8"))["nav"]
-    [entries] = [section[use] for section in navigation if isinstance(section, dict) and use in section]
-    return ["docs/" + (entry if isinstance(entry, str) else next(iter(entry.values()))) for entry in entries]
 
 
 def blocks_of(text: str) -> list[tuple[str, str]]:

@@ -11,7 +11,8 @@ import unittest
 from pathlib import Path
 
 from harness import TOP, run
-from pages import pages_of_use, read_page
+from navigation import pages_of_use
+from pages import read_page
 
 USES = ("Brokers and the store", "etcd", "Partitioned services", "Kafka")
 MAX_PATH_WORDS = 2500
