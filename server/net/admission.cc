@@ -41,6 +41,7 @@ absl::StatusOr<SslHandle> Admission::Accept(const std::string& address, TimePoin
   if (!tls_.has_value()) {
     return SslHandle();
   }
+  const MutexLock lock(tls_mutex_);
   SslHandle session = tls_->NewSession(ticket.own_authorities.get());
   if (session == nullptr) {
     return InvalidRequest("TLS cannot use this controller's certificates");

@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "server/base/budget.h"
+#include "server/base/mutex.h"
 #include "server/base/time.h"
 #include "server/net/tls_context.h"
 #include "server/security/peer_chain.h"
@@ -16,7 +17,7 @@
 namespace kvorum::net {
 
 // Decides which connections may stay open: it checks their certificates, and charges what they hold
-// to their owners. Only the listener's loop may use it.
+// to their owners. Thread-safe, but one thread at a time may use a ticket.
 class Admission {
  public:
   static constexpr size_t kMaxLogins = 1'000;
@@ -63,6 +64,7 @@ class Admission {
 
  private:
   const Options options_;
+  Mutex tls_mutex_;  // for the calls of `tls_`
   std::optional<TlsContext> tls_;
   Budget logins_;
   Budget connections_;

@@ -45,7 +45,9 @@ absl::StatusOr<std::unique_ptr<HttpEndpoint>> HttpEndpoint::Start(const std::str
   std::unique_ptr<HttpEndpoint> endpoint(new HttpEndpoint(std::move(pages)));
   KVORUM_RETURN_IF_ERROR(endpoint->server_.Listen(address, *endpoint));
   endpoint->server_.Post([&server = endpoint->server_] {
-    BeatOnTimer("kv-http", std::bind_front(&http::Server::RunAfter, &server));
+    BeatOnTimer("kv-http", [&server](Duration delay, std::function<void()> task) {
+      server.RunAfter(delay, std::move(task));
+    });
     server.Serve({http::Server::Port()});
   });
   return endpoint;

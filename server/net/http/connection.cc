@@ -61,6 +61,10 @@ void Connection::Read() {
     last_input_ = *size >= kBulkyBytes ? Input::kBulky : Input::kSmall;
   }
   if (*size > 0 && !has_ended_) {
+    context_.handler.BeforeInput();
+    if (!stream_.is_open()) {
+      return;  // the handler has changed the rules of the port
+    }
     Receive({buffers_.input.data(), *size});
   }
   ReadWhenWanted();

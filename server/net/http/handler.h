@@ -11,7 +11,7 @@
 #include "server/base/time.h"
 
 // The interface between the HTTP server and an application. It is the same for HTTP/1.1 and HTTP/2,
-// and only the server's loop may use it.
+// and only the loop of the connection may use it.
 namespace kvorum::http {
 
 struct Header {
@@ -114,6 +114,9 @@ class Handler {
  public:
   virtual ~Handler() = default;
 
+  // Called when a connection is new or has received bytes, before the server handles that. It is
+  // never inside a call of an Exchange or a Response, and may call Server::Serve.
+  virtual void BeforeInput() {}
   // Starts an exchange. It may return null if it has completed `response`.
   virtual std::unique_ptr<Exchange> Open(const Request& request, Response& response) = 0;
 };

@@ -9,7 +9,6 @@
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
 #include <asio/steady_timer.hpp>
-#include <atomic>
 #include <csignal>
 #include <ctime>
 #include <future>
@@ -19,12 +18,13 @@
 #include <utility>
 #include <vector>
 
+#include "server/base/check.h"
 #include "server/base/errors.h"
-#include "server/base/log.h"
 #include "server/base/status_macros.h"
 #include "server/net/admission.h"
 #include "server/net/connection_acceptor.h"
 #include "server/net/http/connection.h"
+#include "server/net/http/loop_group.h"
 #include "server/net/listening_sockets.h"
 #include "server/runtime/clock.h"
 #include "server/security/certificate_owner.h"
@@ -33,23 +33,6 @@ namespace kvorum::http {
 namespace {
 
 constexpr Duration kStoppingTick = std::chrono::milliseconds(20);
-constexpr Duration kLogInterval = std::chrono::seconds(10);
-// More problems within one log interval are counted in a single line.
-constexpr int64_t kMaxLogLines = 20;
-
-net::Admission::Options AdmissionOptionsOf(const Server::Options& options) {
-  return {.label = options.name,
-          .title = options.name,
-          .max_connections = options.evicts ? INT32_MAX : options.max_connections,
-          .max_connections_setting = options.max_connections_setting,
-          .tls = {.listener = options.name + "-listener",
-                  .folder = options.certificates,
-                  .clients = ClientCertificates::kOptional,
-                  .protocols = {"h2", "http/1.1"},
-                  .plaintext_error = "the client sent plaintext, but this listener needs TLS; "
-                                     "give the client an https:// URL",
-                  .follows_go = true}};
-}
 
 // The kernel assigns the lowest free descriptor, so all descriptors below a new `fd` are in use.
 bool AreDescriptorsShortAt(int fd) {
@@ -61,8 +44,8 @@ bool AreDescriptorsShortAt(int fd) {
 
 class Server::Loop {
  public:
-  explicit Loop(Options options)
-      : options_(std::move(options)), admission_(AdmissionOptionsOf(options_), options_.budgets) {
+  Loop(LoopGroup& group, size_t index)
+      : group_(group), index_(index), options_(group.options()), admission_(group.admission()) {
     ScheduleTick();
     thread_ = std::thread([this] {
       ::pthread_setname_np(::pthread_self(), ("kv-" + options_.name).c_str());
@@ -73,7 +56,8 @@ class Server::Loop {
     });
   }
 
-  absl::Status Listen(const std::string& address, Handler& handler) {
+  // Only the first loop has the listening sockets.
+  absl::Status Listen(const std::string& address, ConnectionAcceptor::Handler on_accepted) {
     const std::string setting = options_.name + "-listener";
     const auto open = options_.releases_port ? &ListeningSockets::Bind : &ListeningSockets::Open;
     KVORUM_ASSIGN_OR_RETURN(main_sockets_, open(setting, address));
@@ -83,14 +67,36 @@ class Server::Loop {
     acceptor_ = std::make_unique<ConnectionAcceptor>(
         setting, ListeningSockets(),
         ConnectionLimits{.connections = INT32_MAX, .kept_descriptors = options_.evicts ? 0 : 256},
-        [this, &handler](int fd) { OnAccepted(fd, handler); });
+        std::move(on_accepted));
     return absl::OkStatus();
+  }
+
+  // Takes a connection that the group has assigned to this loop. Runs on the acceptor's thread.
+  void OnAccepted(int fd, Handler& handler) {
+    Client client{.port = LocalPortOf(fd), .address = PeerAddressOf(fd)};
+    const uint64_t owner = Connection::OwnerOfStranger(client.port, client.address);
+    auto admit = [this, &handler, fd, client = std::move(client)]() mutable {
+      if (!Admit(fd, std::move(client), handler)) {
+        group_.Release(index_);
+      }
+    };
+    if (options_.evicts) {
+      // Waiting keeps a flood from taking descriptors faster than they are freed.
+      return RunAndWait([&] {
+        EvictFor(fd);
+        admit();
+      });
+    }
+    Post([this, owner, admit = std::move(admit)]() mutable {
+      turns_.AddRead(owner, TurnQueue::Input::kNone,
+                     [admit = std::move(admit)](Now) mutable { admit(); });
+    });
   }
 
   std::vector<std::string> Serve(const std::vector<Port>& ports) {
     std::vector<std::string> problems;
-    if (acceptor_ == nullptr) {
-      return problems;  // the server is stopping
+    if (is_stopping_) {
+      return problems;
     }
     std::map<uint16_t, OpenPort> before = std::exchange(ports_, {});
     for (const Port& port : ports) {
@@ -107,7 +113,9 @@ class Server::Loop {
       }
     }
     for (const auto& [number, gone] : before) {
-      acceptor_->Remove(number == port_ ? main_sockets_ : gone.sockets);
+      if (acceptor_ != nullptr) {
+        acceptor_->Remove(number == port_ ? main_sockets_ : gone.sockets);
+      }
     }
     for (Client& client : clients_) {
       if (const auto at = ports_.find(client.port);
@@ -120,17 +128,25 @@ class Server::Loop {
   }
 
   uint16_t port() const { return port_; }
+  void set_port(uint16_t port) { port_ = port; }
 
-  void Stop() {
-    if (!thread_.joinable()) {
-      return;
-    }
+  void StopAccepting() {
     // The acceptor's thread can be waiting for the loop, so the loop must not be the one to join
     // it.
     std::unique_ptr<ConnectionAcceptor> acceptor;
-    RunAndWait([&] { acceptor = std::move(acceptor_); });
-    acceptor.reset();
-    Post([this] {
+    RunAndWait([&] {
+      is_stopping_ = true;
+      acceptor = std::move(acceptor_);
+    });
+  }
+
+  // The result becomes ready when all connections have closed. The loop still runs tasks then.
+  std::future<void> Drain() {
+    std::promise<void> drained;
+    std::future<void> result = drained.get_future();
+    Post([this, drained = std::move(drained)]() mutable {
+      is_stopping_ = true;
+      drained_ = std::move(drained);
       ports_.clear();
       main_sockets_ = ListeningSockets();
       stop_deadline_ = ReadSteadyTime() + options_.limits.shutdown;
@@ -138,8 +154,13 @@ class Server::Loop {
         client.connection->Shutdown();
       }
       ScheduleTick();
-      StopIfDrained();
+      ReportIfDrained();
     });
+    return result;
+  }
+
+  void Join() {
+    io_.stop();
     thread_.join();
   }
 
@@ -159,10 +180,6 @@ class Server::Loop {
                         task = std::move(task)](const asio::error_code&) mutable { task(); });
   }
 
-  Numbers numbers() const {
-    return {connection_count_, rejections_, handshake_failures_, busy_time_, delay_};
-  }
-
  private:
   struct PortRules {
     explicit PortRules(Port of)
@@ -174,7 +191,7 @@ class Server::Loop {
     std::vector<tls::Certificate> authorities;
   };
   struct OpenPort {
-    ListeningSockets sockets;  // empty for the main port
+    ListeningSockets sockets;  // empty for the main port, and on all loops but the first
     std::shared_ptr<const PortRules> rules;
   };
   struct Client {
@@ -211,25 +228,6 @@ class Server::Loop {
     has_run.wait();
   }
 
-  // Runs on the acceptor's thread.
-  void OnAccepted(int fd, Handler& handler) {
-    Client client{.port = LocalPortOf(fd), .address = PeerAddressOf(fd)};
-    if (options_.evicts) {
-      // Waiting keeps a flood from taking descriptors faster than they are freed.
-      return RunAndWait([&] {
-        EvictFor(fd);
-        Admit(fd, std::move(client), handler);
-      });
-    }
-    Post([this, &handler, fd, client = std::move(client)]() mutable {
-      const uint64_t owner = Connection::OwnerOfStranger(client.port, client.address);
-      turns_.AddRead(owner, TurnQueue::Input::kNone,
-                     [this, &handler, fd, client = std::move(client)](Now) mutable {
-                       Admit(fd, std::move(client), handler);
-                     });
-    });
-  }
-
   // Prefers idle connections, but only in the older half, because a new one may be a probe whose
   // request has not arrived yet.
   void EvictFor(int fd) {
@@ -250,6 +248,10 @@ class Server::Loop {
   }
 
   absl::Status Open(uint16_t number) {
+    if (acceptor_ == nullptr) {
+      ports_.try_emplace(number);
+      return absl::OkStatus();
+    }
     ListeningSockets sockets;
     if (number != port_) {
       KVORUM_ASSIGN_OR_RETURN(
@@ -260,12 +262,13 @@ class Server::Loop {
     return absl::OkStatus();
   }
 
-  // `client` has only its port and its address.
-  void Admit(int fd, Client client, Handler& handler) {
+  // `client` has only its port and its address. Returns false if it has closed the connection.
+  bool Admit(int fd, Client client, Handler& handler) {
+    handler.BeforeInput();  // the first loop may have opened a port that this one does not know yet
     const auto port = ports_.find(client.port);
     if (port == ports_.end()) {
       ::close(fd);
-      return;
+      return false;
     }
     client.first_rules = client.rules = port->second.rules;
     if (!client.rules->authorities.empty()) {
@@ -275,17 +278,16 @@ class Server::Loop {
     absl::StatusOr<SslHandle> tls =
         admission_.Accept(client.address, ReadSteadyTime(), client.ticket);
     if (!tls.ok()) {
-      Report(
+      group_.Report(
           fmt::format("refused a connection from {}: {}", client.address, MessageOf(tls.status())));
       ::close(fd);
-      return;
+      return false;
     }
     std::optional<asio::ip::tcp::socket> socket = net::AdoptSocket(io_, fd);
     if (!socket.has_value()) {
-      return;
+      return false;
     }
     const auto at = clients_.insert(clients_.end(), std::move(client));
-    connection_count_ = std::ssize(clients_);
     at->connection = std::make_shared<Connection>(
         *std::move(socket), *std::move(tls),
         Session::Context{.handler = handler,
@@ -297,6 +299,7 @@ class Server::Loop {
             .reserve = [this, at](size_t bytes) { return Reserve(*at, bytes); },
             .on_closed = [this, at](std::string_view problem) { OnClosed(at, problem); }});
     at->connection->Start();
+    return true;
   }
 
   // Returns true if `rules` only replace the port's CAs, and give the client the same identity.
@@ -349,24 +352,20 @@ class Server::Loop {
 
   void OnClosed(ClientPosition client, std::string_view problem) {
     if (!problem.empty()) {
-      handshake_failures_ += client->is_ready ? 0 : 1;
-      Report(fmt::format("closed a connection from {}: {}", client->address, problem));
+      if (!client->is_ready) {
+        group_.CountHandshakeFailure();
+      }
+      group_.Report(fmt::format("closed a connection from {}: {}", client->address, problem));
     }
     clients_.erase(client);
-    connection_count_ = std::ssize(clients_);
-    StopIfDrained();
+    group_.Release(index_);
+    ReportIfDrained();
   }
 
-  void StopIfDrained() {
-    if (stop_deadline_ != kNever && clients_.empty()) {
-      io_.stop();
-    }
-  }
-
-  void Report(std::string_view problem) {
-    ++rejections_;
-    if (++recent_problems_ <= kMaxLogLines) {
-      LogLine(LogLevel::kWarning, options_.name, problem);
+  void ReportIfDrained() {
+    if (drained_.has_value() && clients_.empty()) {
+      drained_->set_value();
+      drained_.reset();
     }
   }
 
@@ -374,32 +373,21 @@ class Server::Loop {
     tick_timer_.expires_after(stop_deadline_ == kNever ? options_.limits.tick : kStoppingTick);
     tick_timer_.async_wait([this](const asio::error_code& cancelled) {
       if (!cancelled) {
-        Measure();
         Tick(ReadSteadyTime());
         ScheduleTick();
       }
     });
   }
 
-  // A timer waits for the loop as long as a request does, so its lateness is the loop's delay.
-  void Measure() {
+  void Tick(TimePoint now) {
     timespec cpu{};
     ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &cpu);
-    busy_time_ = std::chrono::seconds(cpu.tv_sec) + std::chrono::nanoseconds(cpu.tv_nsec);
-    delay_ = std::max<Duration>(std::chrono::steady_clock::now() - tick_timer_.expiry(), {});
-  }
-
-  void Tick(TimePoint now) {
-    if (now >= log_interval_end_) {
-      log_interval_end_ = now + kLogInterval;
-      if (const int64_t problems = std::exchange(recent_problems_, 0); problems > kMaxLogLines) {
-        LogWarning(options_.name, "{} more problems with connections were not logged",
-                   problems - kMaxLogLines);
-      }
-    }
-    std::optional<Validity> first_to_expire;
+    // A timer waits for the loop as long as a request does, so its lateness is the loop's delay.
+    LoopGroup::Reading reading{
+        .busy_time = std::chrono::seconds(cpu.tv_sec) + std::chrono::nanoseconds(cpu.tv_nsec),
+        .delay = std::max<Duration>(std::chrono::steady_clock::now() - tick_timer_.expiry(), {})};
     for (const Client& client : clients_) {
-      first_to_expire = Earlier(first_to_expire, client.ticket.first_to_expire);
+      reading.first_to_expire = Earlier(reading.first_to_expire, client.ticket.first_to_expire);
       std::string why = net::Admission::WhyExpired(now, client.ticket);
       if (!why.empty() || now >= stop_deadline_) {
         client.connection->Close(std::move(why));
@@ -407,13 +395,13 @@ class Server::Loop {
         client.connection->Tick(now);
       }
     }
-    if (options_.on_first_expiry != nullptr) {
-      options_.on_first_expiry(first_to_expire);
-    }
+    group_.OnTick(index_, now, reading);
   }
 
-  const Options options_;
-  net::Admission admission_;
+  LoopGroup& group_;
+  const size_t index_;
+  const Options& options_;
+  net::Admission& admission_;
   Connection::Buffers buffers_;
   asio::io_context io_{1};
   TurnQueue turns_;
@@ -424,37 +412,61 @@ class Server::Loop {
   std::string host_;
   uint16_t port_ = 0;
   std::list<Client> clients_;
+  bool is_stopping_ = false;
   TimePoint stop_deadline_ = kNever;
-  TimePoint log_interval_end_{};
-  int64_t recent_problems_ = 0;
-  std::atomic<int64_t> connection_count_ = 0;
-  std::atomic<int64_t> rejections_ = 0;
-  std::atomic<int64_t> handshake_failures_ = 0;
-  std::atomic<Duration> busy_time_{};
-  std::atomic<Duration> delay_{};
+  std::optional<std::promise<void>> drained_;  // set while Stop waits for the connections
   std::thread thread_;
 };
 
-Server::Server(Options options) : loop_(std::make_unique<Loop>(std::move(options))) {}
+Server::Server(Options options) : group_(std::make_unique<LoopGroup>(std::move(options))) {
+  for (size_t index = 0; index < group_->options().loops; ++index) {
+    loops_.push_back(std::make_unique<Loop>(*group_, index));
+  }
+}
 
 Server::~Server() { Stop(); }
 
-absl::Status Server::Listen(const std::string& address, Handler& handler) {
-  return loop_->Listen(address, handler);
+absl::Status Server::Listen(const std::string& address, const std::vector<Handler*>& handlers) {
+  KVORUM_CHECK(handlers.size() == loops_.size(), "each loop needs a handler");
+  KVORUM_RETURN_IF_ERROR(loops_.front()->Listen(address, [this, handlers](int fd) {
+    const size_t loop = group_->Assign();
+    loops_[loop]->OnAccepted(fd, *handlers[loop]);
+  }));
+  for (const std::unique_ptr<Loop>& loop : loops_) {
+    loop->set_port(port());
+  }
+  return absl::OkStatus();
 }
 
-std::vector<std::string> Server::Serve(const std::vector<Port>& ports) {
-  return loop_->Serve(ports);
+std::vector<std::string> Server::Serve(const std::vector<Port>& ports, size_t loop) {
+  return loops_[loop]->Serve(ports);
 }
 
-uint16_t Server::port() const { return loop_->port(); }
+uint16_t Server::port() const { return loops_.front()->port(); }
 
-void Server::Stop() { loop_->Stop(); }
+// No loop ends before all are drained, because a request can wait for a task of another loop.
+void Server::Stop() {
+  if (std::exchange(is_stopped_, true)) {
+    return;
+  }
+  loops_.front()->StopAccepting();
+  std::vector<std::future<void>> drained;
+  drained.reserve(loops_.size());
+  for (const std::unique_ptr<Loop>& loop : loops_) {
+    drained.push_back(loop->Drain());
+  }
+  for (const std::future<void>& each : drained) {
+    each.wait();
+  }
+  std::ranges::for_each(loops_, &Loop::Join);
+}
 
-void Server::Post(Task task) { loop_->Post(std::move(task)); }
+void Server::Post(Task task, size_t loop) { loops_[loop]->Post(std::move(task)); }
 
-void Server::RunAfter(Duration delay, Task task) { loop_->RunAfter(delay, std::move(task)); }
+void Server::RunAfter(Duration delay, Task task, size_t loop) {
+  loops_[loop]->RunAfter(delay, std::move(task));
+}
 
-Server::Numbers Server::numbers() const { return loop_->numbers(); }
+Server::Numbers Server::numbers() const { return group_->numbers(); }
 
 }  // namespace kvorum::http
