@@ -6,6 +6,7 @@
 namespace kvorum::etcd {
 
 void BackgroundJobs::Add(TenantId tenant, Job job) {
+  const MutexLock lock(mutex_);
   lines_.try_emplace(tenant, Line{{}, least_used_}).first->second.jobs.push_back(std::move(job));
   StartNext();
 }
@@ -26,14 +27,17 @@ void BackgroundJobs::StartNext() {
     Job job = std::move(jobs.front());
     jobs.pop_front();
     is_busy_ = true;
-    host_.RunInBackground(std::move(job.work), [this, line, start = host_.ReadClock().now,
-                                                is_cancelled = std::move(job.is_cancelled),
-                                                done = std::move(job.done)](bool result) {
-      line->second.used += host_.ReadClock().now - start;
-      is_busy_ = false;
+    Host& loop = *job.loop;
+    loop.RunInBackground(std::move(job.work), [this, &loop, line, start = loop.ReadClock().now,
+                                               is_cancelled = std::move(job.is_cancelled),
+                                               done = std::move(job.done)](bool result) {
+      const Duration took = loop.ReadClock().now - start;
       if (!is_cancelled->is_set()) {
         done(result);
       }
+      const MutexLock lock(mutex_);
+      line->second.used += took;
+      is_busy_ = false;
       StartNext();
     });
   }

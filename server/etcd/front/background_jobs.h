@@ -5,23 +5,24 @@
 #include <map>
 #include <memory>
 
+#include "server/base/mutex.h"
 #include "server/etcd/front/ports.h"
 
 namespace kvorum::etcd {
 
 // Runs jobs off the loop, one at a time. The tenant whose jobs have taken the least time goes next,
-// so a flood delays mainly its own tenant. Owned by Context; etcd loop only.
+// so a flood delays mainly its own tenant. Owned by SharedContext; thread-safe.
 class BackgroundJobs {
  public:
+  // No part of it may own a call, because any thread can destroy it.
   struct Job {
+    Host* loop = nullptr;                            // runs `done`
     std::shared_ptr<const OneWayFlag> is_cancelled;  // then the job is dropped
-    std::function<bool()> work;                      // must not own a call
-    std::function<void(bool)> done;                  // gets false if `work` has not run
+    std::function<bool()> work;
+    std::function<void(bool)> done;  // gets false if `work` has not run
   };
 
-  explicit BackgroundJobs(Host& host) : host_(host) {}
-
-  void Add(TenantId tenant, Job job);
+  void Add(TenantId tenant, Job job) EXCLUDES_LOCK(mutex_);
 
  private:
   struct Line {
@@ -29,12 +30,13 @@ class BackgroundJobs {
     Duration used = {};
   };
 
-  void StartNext();
+  void StartNext() REQUIRES_LOCK(mutex_);
 
-  Host& host_;
-  std::map<TenantId, Line> lines_;
-  Duration least_used_ = {};  // a new line starts here, so that idle time earns no credit
-  bool is_busy_ = false;
+  Mutex mutex_;
+  std::map<TenantId, Line> lines_ GUARDED_BY(mutex_);
+  // A new line starts here, so that idle time earns no credit.
+  Duration least_used_ GUARDED_BY(mutex_) = {};
+  bool is_busy_ GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace kvorum::etcd

@@ -64,8 +64,8 @@ struct Context {
   Random random;
   Member member;
   Access access{member};
-  BackgroundJobs decoding{host};  // of large transactions, which must not wait for a password
-  BackgroundJobs hashing{host};
+  BackgroundJobs decoding;  // of large transactions, which must not wait for a password
+  BackgroundJobs hashing;
   const std::shared_ptr<PasswordVerifier> verifier = std::make_shared<PasswordVerifier>();
   // The tenant is the owner in these, and the address is for callers without one.
   Budget call_budget;

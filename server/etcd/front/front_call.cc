@@ -227,6 +227,9 @@ void FrontCall::End(absl::StatusCode code) {
   if (write_cancelled_ != nullptr) {
     write_cancelled_->Set();
   }
+  if (jobs_cancelled_ != nullptr) {
+    jobs_cancelled_->Set();
+  }
   context_.calls.erase(serial_);
   context_.host.OnCallEnded(method_, code, context_.host.ReadClock().now - started_);
   if (!is_stepping_) {
@@ -281,17 +284,29 @@ void FrontCall::AskLease(tenants::LeaseId lease, bool renews,
   context_.RequestTurnEnd();
 }
 
+// Another loop can be the last to hold the job, so it must not own the call.
+BackgroundJobs::Job FrontCall::MakeJob(std::function<bool()> work, std::function<void(bool)> then) {
+  if (jobs_cancelled_ == nullptr) {
+    jobs_cancelled_ = std::make_shared<OneWayFlag>();
+  }
+  return {&context_.host, jobs_cancelled_, std::move(work),
+          [call = weak_from_this(), then = std::move(then)](bool result) {
+            if (const auto self = call.lock(); self != nullptr && !self->has_ended()) {
+              then(result);
+            }
+          }};
+}
+
 void FrontCall::HashPassword(TenantId tenant, std::function<bool(PasswordVerifier&)> work,
                              std::function<void(bool)> then) {
-  context_.hashing.Add(
-      tenant, {{shared_from_this(), &has_ended_},
-               [verifier = context_.verifier, work = std::move(work)] { return work(*verifier); },
-               std::move(then)});
+  auto hash = [verifier = context_.verifier, work = std::move(work)] {
+    return work(*verifier);
+  };
+  context_.hashing.Add(tenant, MakeJob(std::move(hash), std::move(then)));
 }
 
 void FrontCall::DecodeInBackground(std::function<bool()> work, std::function<void(bool)> then) {
-  context_.decoding.Add(grant_.tenant,
-                        {{shared_from_this(), &has_ended_}, std::move(work), std::move(then)});
+  context_.decoding.Add(grant_.tenant, MakeJob(std::move(work), std::move(then)));
 }
 
 // A client whose anonymous access has just ended must learn that it needs a login.

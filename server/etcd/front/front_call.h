@@ -111,6 +111,7 @@ class FrontCall : public Call, public Task, public std::enable_shared_from_this<
   void WhenCurrent(std::function<void()> then);
   void AskLease(tenants::LeaseId lease, bool renews,
                 std::function<void(const v1::LeaseAnswer&)> then);
+  // In these two, neither `work` nor `then` may own the call.
   void HashPassword(TenantId tenant, std::function<bool(PasswordVerifier&)> work,
                     std::function<void(bool)> then);
   void DecodeInBackground(std::function<bool()> work, std::function<void(bool)> then);
@@ -130,6 +131,7 @@ class FrontCall : public Call, public Task, public std::enable_shared_from_this<
   void Detach();
 
  private:
+  BackgroundJobs::Job MakeJob(std::function<bool()> work, std::function<void(bool)> then);
   absl::Status ReviewAccess();
   absl::Status ExplainRefusal(v1::TenantError error) const;
   void End(absl::StatusCode code);
@@ -149,6 +151,7 @@ class FrontCall : public Call, public Task, public std::enable_shared_from_this<
   bool is_stepping_ = false;
   OneWayFlag has_ended_;
   std::shared_ptr<OneWayFlag> write_cancelled_;       // null unless the call has sent a write
+  std::shared_ptr<OneWayFlag> jobs_cancelled_;        // null until it has a background job
   std::shared_ptr<const tenants::Users> read_under_;  // null until CheckRead has succeeded
   TimePoint deadline_ = kNever;
   bool was_cancelled_ = false;
