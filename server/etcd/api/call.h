@@ -9,7 +9,7 @@
 #include "absl/status/status.h"
 
 // The interface between the gateway, which speaks gRPC and JSON, and the front, which implements
-// etcd's semantics. Messages cross it as serialized protobuf. Both sides run on the etcd loop.
+// etcd's semantics. Messages cross it as serialized protobuf. Both sides run on the same loop.
 namespace kvorum::etcd {
 
 // The methods that the front serves. The gateway refuses all others.
@@ -113,6 +113,9 @@ class Service {
  public:
   virtual ~Service() = default;
 
+  // Is called when input has arrived, before any of it is passed to Open or to a Call, and never
+  // inside another function of this file. It may use and finish the sinks of open calls.
+  virtual void BeforeInput() {}
   // Starts a call. Returns null if it has already finished `sink` with a refusal.
   virtual std::shared_ptr<Call> Open(CallHead head, CallSink& sink) = 0;
 };

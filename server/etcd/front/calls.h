@@ -19,8 +19,6 @@ std::shared_ptr<FrontCall> MakeLockCall(FrontCall::Start start);
 // Compact, MemberList, Alarm, Status, Defragment, AuthStatus and the health check.
 std::shared_ptr<FrontCall> MakeMaintenanceCall(FrontCall::Start start);
 std::shared_ptr<FrontCall> MakeSnapshotCall(FrontCall::Start start);
-// Ends the oldest downloads while the values that only they hold exceed the spare memory.
-void LimitSnapshotMemory(Context& context);
 // Authenticate.
 std::shared_ptr<FrontCall> MakeLoginCall(FrontCall::Start start);
 // The other methods of the Auth service, except AuthStatus.

@@ -2,23 +2,11 @@
 
 namespace kvorum::etcd {
 
-Context::Context(FrontConfig config, Backend& backend, Host& loop, Random generator)
-    : host(loop),
+Context::Context(SharedContext& of_member, Backend& backend, Host& loop, Random generator)
+    : shared(of_member),
+      host(loop),
       random(generator),
-      member{.config = std::move(config)},
-      call_budget({"etcd_calls", "calls of the etcd listener", 100'000, member.config.budget_bytes},
-                  member.config.budgets),
-      response_budget({"etcd_responses", "unsent responses of the etcd listener",
-                       Budget::kUnlimited, member.config.budget_bytes},
-                      member.config.budgets),
-      watch_budget(
-          {"etcd_watches", "watches of the etcd listener", 1'000'000, member.config.budget_bytes},
-          member.config.budgets),
-      login_budget({"etcd_admissions", "calls of the etcd listener without a tenant", 100'000,
-                    size_t{32} << 20},
-                   member.config.budgets),
-      snapshot_budget({"etcd_snapshots", "downloads of a tenant's snapshot", 4},
-                      member.config.budgets),
+      member{.config = shared.config},
       scheduler(member.config.slice),
       writes(backend),
       reads(BarrierKind::kRead, backend, loop),

@@ -75,9 +75,9 @@ CallFactory FactoryOf(Method method) {
 std::shared_ptr<Call> StartCall(Context& context, CallFactory make, const CallHead& head,
                                 Grant grant, CallSink& sink) {
   const tenants::Tenant* tenant = context.member.view.tenants->Find(grant.tenant);
-  absl::StatusOr<Budget::Lease> lease = tenant == nullptr
-                                            ? context.login_budget.Acquire({head.address})
-                                            : context.call_budget.Acquire({OwnerOf(*tenant)});
+  absl::StatusOr<Budget::Lease> lease =
+      tenant == nullptr ? context.shared.login_budget.Acquire({head.address})
+                        : context.shared.call_budget.Acquire({OwnerOf(*tenant)});
   if (tenant != nullptr) {
     TenantCounters& counters = context.counters[grant.tenant];
     ++(lease.ok() ? counters.calls : counters.refusals);
@@ -105,8 +105,8 @@ void VisitCalls(Context& context, const Visitor& visit) {
 
 }  // namespace
 
-Front::Front(FrontConfig config, Backend& backend, Host& host, Random random)
-    : context_(std::make_unique<Context>(std::move(config), backend, host, random)) {
+Front::Front(SharedContext& shared, Backend& backend, Host& host, Random random)
+    : context_(std::make_unique<Context>(shared, backend, host, random)) {
   context_->open = [this](const CallHead& head, Grant grant, CallSink& sink) {
     return StartCall(*context_, FactoryOf(head.method), head, std::move(grant), sink);
   };
@@ -205,7 +205,6 @@ void Front::Tick() {
     call.ReportTraffic();
     call.OnTick(now);
   });
-  LimitSnapshotMemory(*context_);
   context_->reads.OnApplied(context_->member.view.provenance.end_offset);
   context_->leases.OnApplied(context_->member.view.provenance.end_offset);
   TrackRevisions(now);
@@ -215,8 +214,13 @@ void Front::TrackRevisions(TimePoint now) {
   constexpr Duration kSampleInterval = std::chrono::seconds(10);
   constexpr size_t kMaxSamples = 360;
   const TenantsImage& image = *context_->member.view.tenants;
-  std::erase_if(context_->counters,
-                [&image](const auto& entry) { return image.Find(entry.first) == nullptr; });
+  std::erase_if(context_->counters, [&](const auto& entry) {
+    const bool is_deleted = image.Find(entry.first) == nullptr;
+    if (is_deleted) {
+      context_->shared.lease_ids.Forget(entry.first);
+    }
+    return is_deleted;
+  });
   for (const auto& [id, tenant] : image.by_id) {
     auto& times = context_->counters[id].revision_times;
     const tenants::Keyspace& keyspace = tenant->keyspace;

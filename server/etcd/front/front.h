@@ -14,8 +14,9 @@ namespace kvorum::etcd {
 
 struct Context;
 struct Member;
+struct SharedContext;
 
-// One tenant's activity on this member, for the metrics.
+// One tenant's activity on a loop or on the member, for the metrics.
 struct TenantActivity {
   std::string name;
   int64_t calls = 0;
@@ -32,9 +33,10 @@ struct TenantActivity {
 
 // Implements etcd's semantics on the committed images and the results that the node passes to it.
 // It is deterministic, and runs on one loop, which must not run its tasks once it is destroyed.
+// A member has a front for each of its loops, and all of them must stop before any is destroyed.
 class Front final : public Service {
  public:
-  Front(FrontConfig config, Backend& backend, Host& host, Random random);
+  Front(SharedContext& shared, Backend& backend, Host& host, Random random);
   ~Front() override;
   Front(const Front&) = delete;
   Front& operator=(const Front&) = delete;

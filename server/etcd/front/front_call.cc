@@ -91,16 +91,19 @@ bool FrontCall::HoldResponse(size_t bytes) {
   // The cap lets the largest response fit beside others.
   bytes = std::min(bytes, context_.member.config.budget_bytes / 2);
   const size_t held = response_lease_.amount().bytes;
+  Budget& budget = context_.shared.response_budget;
   if (bytes == 0) {
     response_lease_ = {};
-  } else if (bytes > held && !context_.response_budget.Check({owner()}, {0, bytes - held}).ok()) {
-    return false;
-  } else if (response_lease_) {
-    response_lease_.Resize({0, bytes});
-  } else {
-    response_lease_ = *context_.response_budget.Acquire({owner()}, {0, bytes});
+    return true;
   }
-  return true;
+  // Unlike a failed resize, a failed check does not count as a refusal in the metrics.
+  if (bytes > held && !budget.Check({owner()}, {0, bytes - held}).ok()) {
+    return false;
+  }
+  if (!response_lease_) {
+    response_lease_ = *budget.Acquire({owner()}, {});
+  }
+  return response_lease_.TryResize({0, bytes}).ok();  // another loop can have been faster
 }
 
 // The sink takes 256 KiB and then one more part, which can be one key with a large value.
@@ -299,14 +302,14 @@ BackgroundJobs::Job FrontCall::MakeJob(std::function<bool()> work, std::function
 
 void FrontCall::HashPassword(TenantId tenant, std::function<bool(PasswordVerifier&)> work,
                              std::function<void(bool)> then) {
-  auto hash = [verifier = context_.verifier, work = std::move(work)] {
+  auto hash = [verifier = context_.shared.verifier, work = std::move(work)] {
     return work(*verifier);
   };
-  context_.hashing.Add(tenant, MakeJob(std::move(hash), std::move(then)));
+  context_.shared.hashing.Add(tenant, MakeJob(std::move(hash), std::move(then)));
 }
 
 void FrontCall::DecodeInBackground(std::function<bool()> work, std::function<void(bool)> then) {
-  context_.decoding.Add(grant_.tenant, MakeJob(std::move(work), std::move(then)));
+  context_.shared.decoding.Add(grant_.tenant, MakeJob(std::move(work), std::move(then)));
 }
 
 // A client whose anonymous access has just ended must learn that it needs a login.

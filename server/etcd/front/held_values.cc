@@ -1,8 +1,5 @@
 #include "server/etcd/front/held_values.h"
 
-#include <algorithm>
-
-#include "server/etcd/front/calls.h"
 #include "server/metadata/tenants/memory_use.h"
 
 namespace kvorum::etcd {
@@ -37,19 +34,23 @@ int64_t HeldValues::Measure(const tenants::Keyspace& current) {
   return held_;
 }
 
-void LimitSnapshotMemory(Context& context) {
-  int64_t held = 0;
-  for (const Download& download : context.downloads) {
-    held += download.held_memory;
+uint64_t Downloads::Begin() {
+  const MutexLock lock(mutex_);
+  return ++last_number_;
+}
+
+bool Downloads::MayHold(uint64_t download, int64_t memory, int64_t spare_memory) {
+  const MutexLock lock(mutex_);
+  int64_t sum = 0;
+  for (auto at = held_.insert_or_assign(download, memory).first; at != held_.end(); ++at) {
+    sum += at->second;
   }
-  while (held > context.member.spare_memory) {
-    const auto oldest = std::ranges::find_if(
-        context.downloads, [](const Download& download) { return download.held_memory > 0; });
-    held -= oldest->held_memory;
-    oldest->call->shared_from_this()->Finish(absl::ResourceExhaustedError(
-        "kvorum: the snapshot was ended, because its old values no longer fit into this member's "
-        "memory; save it over a faster connection"));
-  }
+  return memory == 0 || sum <= spare_memory;
+}
+
+void Downloads::End(uint64_t download) {
+  const MutexLock lock(mutex_);
+  held_.erase(download);
 }
 
 }  // namespace kvorum::etcd

@@ -55,14 +55,8 @@ class LeaseCall final : public ScanCall {
     return WriteAndReply(std::move(write), std::move(response));
   }
 
-  // Counts up from a random number, so that leases are listed in the order of their grants, as
-  // etcd's tests expect. Each tenant has its own count, which shows nothing about the others.
   tenants::LeaseId ChooseId() {
-    tenants::LeaseId& last = context().counters[grant().tenant].last_lease_id;
-    if (last == tenants::kNoLease) {
-      last = static_cast<tenants::LeaseId>(context().random.Next() >> 2U);
-    }
-    return ++last;
+    return context().shared.lease_ids.Next(grant().tenant, context().random);
   }
 
   absl::Status Revoke(std::string_view message) {

@@ -87,7 +87,7 @@ struct SpareMemory {
   int64_t bytes = 0;
 };
 
-// The messages from the node to the front. One queue carries them all, so a write's result never
+// The messages from the node to the front. FactBoard carries them all, so a write's result never
 // arrives before the image that contains it.
 using Fact = std::variant<CommittedView, publish::LeaderView, publish::Freshness, Voters,
                           SpareMemory, WriteFinished, BarrierFinished>;
@@ -101,7 +101,8 @@ class Backend {
   virtual void SendBarrier(BarrierId id, v1::ReadBarrierRequest request) = 0;
 };
 
-// The loop that the front runs on. No function calls the front before it returns.
+// The loop that the front runs on. No function calls the front before it returns. The member's
+// other loops may call ReadClock, Post and RunInBackground too.
 class Host {
  public:
   virtual ~Host() = default;
@@ -109,7 +110,7 @@ class Host {
   // Runs `task` after the pending network events.
   virtual void Post(std::function<void()> task) = 0;
   virtual void RunAfter(Duration delay, std::function<void()> task) = 0;
-  // Runs `work` off the loop, and then `done` on it with the result.
+  // Runs `work` off the loop, and then `done` on it with the result. Any thread can destroy them.
   virtual void RunInBackground(std::function<bool()> work, std::function<void(bool)> done) = 0;
   virtual void OnCallEnded(Method /*method*/, absl::StatusCode /*code*/, Duration /*elapsed*/) {}
 };

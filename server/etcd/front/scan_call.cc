@@ -43,7 +43,7 @@ void ScanCall::OnTick(TimePoint now) {
   FrontCall::OnTick(now);
   if (scan_ != nullptr) {
     FailIfTrimmed();
-  } else if (ticket_ != 0 && context().scans[grant().tenant].queued.begin()->first == ticket_) {
+  } else if (claim_.ticket != 0 && context().shared.scans.IsFirst(grant().tenant, claim_)) {
     Schedule();  // another tenant may have freed the budget
   }
 }
@@ -59,7 +59,7 @@ void ScanCall::Start(int64_t& budget) {
     Leave();
     return;
   }
-  if (ticket_ != 0 && !(HoldResponse(wanted_bytes_) && TakePlace())) {
+  if (claim_.ticket != 0 && !(HoldResponse(wanted_bytes_) && TakePlace())) {
     HoldResponse(0);
     return;
   }
@@ -74,7 +74,7 @@ void ScanCall::Start(int64_t& budget) {
 
 void ScanCall::Continue(int64_t& budget) {
   // A scan without a place gets a whole slice, so that a small one never has to queue.
-  int64_t left = has_place_ ? std::max<int64_t>(budget, 1) : context().member.config.slice;
+  int64_t left = claim_.has_place ? std::max<int64_t>(budget, 1) : context().member.config.slice;
   budget -= left;
   const bool is_complete = scan_->Step(keyspace(), left);
   budget += left;
@@ -147,45 +147,36 @@ void ScanCall::DropScan() {
 }
 
 bool ScanCall::TakePlace() {
-  constexpr int kPlacesOfTenant = 4;
-  if (has_place_) {
-    return true;
+  if (!claim_.has_place) {
+    Wake(context().shared.scans.TryTake(grant().tenant, claim_));
   }
-  ScanQueue& scans = context().scans[grant().tenant];
-  if (scans.running >= kPlacesOfTenant ||
-      (!scans.queued.empty() && scans.queued.begin()->first != ticket_)) {
-    return false;
-  }
-  scans.queued.erase(std::exchange(ticket_, 0));
-  ++scans.running;
-  has_place_ = true;
-  if (!scans.queued.empty()) {
-    scans.queued.begin()->second->Schedule();
-  }
-  return true;
+  return claim_.has_place;
 }
 
 void ScanCall::Queue() {
   DropScan();
-  Leave();
   stage_ = Stage::kDue;
-  ticket_ = ++context().last_serial;
-  context().scans[grant().tenant].queued.emplace(ticket_, this);
+  Wake(context().shared.scans.Enqueue(grant().tenant, claim_, {&context().host, weak_from_this()}));
 }
 
-// A call that only sends holds memory too, so its end also wakes the queue.
+// A call that only sends holds memory too, so its end also wakes the queue. A small call has held
+// neither memory nor a place, and takes no lock.
 void ScanCall::Leave() {
-  const auto scans = context().scans.find(grant().tenant);
-  if (scans == context().scans.end()) {
-    return;
+  if (wanted_bytes_ > 0 || claim_.has_place || claim_.ticket != 0) {
+    Wake(context().shared.scans.Leave(grant().tenant, claim_));
   }
-  auto& [running, queued] = scans->second;
-  running -= std::exchange(has_place_, false) ? 1 : 0;
-  queued.erase(std::exchange(ticket_, 0));
-  if (!queued.empty()) {
-    queued.begin()->second->Schedule();
-  } else if (running == 0) {
-    context().scans.erase(scans);
+}
+
+void ScanCall::Wake(ScanPlaces::Waiter waiter) {
+  auto schedule = [call = std::move(waiter.call)] {
+    if (const std::shared_ptr<FrontCall> alive = call.lock()) {
+      alive->Schedule();
+    }
+  };
+  if (waiter.loop == &context().host) {
+    schedule();
+  } else if (waiter.loop != nullptr) {
+    waiter.loop->Post(std::move(schedule));
   }
 }
 

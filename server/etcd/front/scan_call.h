@@ -10,6 +10,7 @@
 #include "server/etcd/api/errors.h"
 #include "server/etcd/front/front_call.h"
 #include "server/etcd/front/response_parts.h"
+#include "server/etcd/front/scan_places.h"
 
 namespace kvorum::etcd {
 
@@ -71,12 +72,12 @@ class ScanCall : public FrontCall {
   void Queue();
   // Gives up the place and the position in the queue, and wakes the next call.
   void Leave();
+  void Wake(ScanPlaces::Waiter waiter);
 
   Stage stage_ = Stage::kUnused;
   std::unique_ptr<Scan> scan_;
-  size_t wanted_bytes_ = 0;
-  uint64_t ticket_ = 0;  // its position in the queue, or 0
-  bool has_place_ = false;
+  size_t wanted_bytes_ = 0;  // 0 until the call needs the budget of responses
+  ScanPlaces::Claim claim_;
   bool has_sent_ = false;
 };
 

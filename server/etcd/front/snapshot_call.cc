@@ -1,4 +1,3 @@
-#include <list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -42,8 +41,12 @@ class SnapshotCall final : public FrontCall {
           "kvorum: a snapshot needs a leader, and this member reaches none; to save the member's "
           "own state, run `kvorumctl backup save --stale`"));
     }
-    if (held_.has_value()) {
-      download_->held_memory = held_->Measure(keyspace());
+    if (held_.has_value() &&
+        !context().shared.downloads.MayHold(download_, held_->Measure(keyspace()),
+                                            context().member.spare_memory)) {
+      Finish(absl::ResourceExhaustedError(
+          "kvorum: the snapshot was ended, because its old values no longer fit into this member's "
+          "memory; save it over a faster connection"));
     }
     FrontCall::OnTick(now);
   }
@@ -53,7 +56,7 @@ class SnapshotCall final : public FrontCall {
   static constexpr int64_t kUnitsPerItem = 4;
 
   absl::Status Handle(std::string_view /*message*/) override {
-    absl::StatusOr<Budget::Lease> place = context().snapshot_budget.Acquire({owner()});
+    absl::StatusOr<Budget::Lease> place = context().shared.snapshot_budget.Acquire({owner()});
     if (!place.ok()) {
       return ToStatus(Error::kTooManyRequests);
     }
@@ -69,7 +72,7 @@ class SnapshotCall final : public FrontCall {
       content_ = keyspace();
       content_.DropHistory();
       held_.emplace(content_);
-      download_ = context().downloads.insert(context().downloads.end(), {.call = this});
+      download_ = context().shared.downloads.Begin();
       next_key_ = content_.keys().begin();
       next_lease_ = content_.leases().begin();
       writer_ = std::make_unique<etcd_snapshot::Writer>(content_.revision().value());
@@ -105,7 +108,7 @@ class SnapshotCall final : public FrontCall {
     place_.Release();
     if (held_.has_value()) {
       held_.reset();
-      context().downloads.erase(download_);
+      context().shared.downloads.End(download_);
       writer_.reset();
       content_ = {};
     }
@@ -150,8 +153,8 @@ class SnapshotCall final : public FrontCall {
   TimePoint give_up_at_ = kNever;
   etcdserverpb::ResponseHeader header_;
   tenants::Keyspace content_;
-  std::optional<HeldValues> held_;          // set while `content_` is
-  std::list<Download>::iterator download_;  // likewise
+  std::optional<HeldValues> held_;  // set while `content_` is
+  uint64_t download_ = 0;           // likewise
   tenants::Keyspace::Keys::const_iterator next_key_;
   tenants::Keyspace::Leases::const_iterator next_lease_;
   std::unique_ptr<etcd_snapshot::Writer> writer_;

@@ -11,7 +11,7 @@ namespace kvorum::etcd {
 // A range, options and a cursor. It has no queue of events, because the history has them.
 struct Watch {
   int64_t id = 0;       // within its stream
-  uint64_t serial = 0;  // unique on this member
+  uint64_t serial = 0;  // unique on its loop
   std::string key;
   std::string range_end;
   tenants::Revision start{0};  // as requested

@@ -25,7 +25,7 @@ class WatchCall final : public FrontCall {
  public:
   explicit WatchCall(Start start)
       : FrontCall(std::move(start)),
-        held_(*context().watch_budget.Acquire({owner()}, {})),
+        held_(*context().shared.watch_budget.Acquire({owner()}, {})),
         next_progress_(context().host.ReadClock().now + kProgressInterval) {}
 
   void Step(int64_t& budget) override {

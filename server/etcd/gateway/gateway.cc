@@ -88,12 +88,16 @@ absl::Status CheckGrpcHead(const http::Request& request, const Route* route) {
 
 }  // namespace
 
-Gateway::Gateway(Service& service, size_t max_request_bytes)
+std::shared_ptr<Budget> Gateway::NewHealthBudget() {
+  return std::make_shared<Budget>(Budget::Options{.resource = "etcd_health_calls",
+                                                  .description = "health checks",
+                                                  .max_count = kMaxHealthCalls});
+}
+
+Gateway::Gateway(Service& service, size_t max_request_bytes, std::shared_ptr<Budget> health_calls)
     : service_(service),
       max_message_bytes_(max_request_bytes + kRequestSlackBytes),
-      health_calls_({.resource = "etcd_health_calls",
-                     .description = "health checks",
-                     .max_count = kMaxHealthCalls}) {}
+      health_calls_(std::move(health_calls)) {}
 
 std::unique_ptr<http::Exchange> Gateway::Open(const http::Request& request,
                                               http::Response& response) {
@@ -122,7 +126,7 @@ std::unique_ptr<http::Exchange> Gateway::OpenGrpc(const http::Request& request,
     return nullptr;
   }
   if (route->method == Method::kHealth) {
-    absl::StatusOr<Budget::Lease> lease = health_calls_.Acquire({.name = request.peer().address});
+    absl::StatusOr<Budget::Lease> lease = health_calls_->Acquire({.name = request.peer().address});
     if (!lease.ok()) {
       http::SendGrpcStatus(response, ToStatus(Error::kTooManyRequests));
       return nullptr;

@@ -11,15 +11,21 @@
 namespace kvorum::etcd {
 
 // Translates gRPC and etcd's JSON API into the calls of a Service, and answers the version and the
-// health checks. Only the etcd loop may use it.
+// health checks. Each etcd loop has its own.
 class Gateway final : public http::Handler {
  public:
   // As in etcd, a request may exceed its limit by this much before the gateway refuses to read it.
   // Below that, the Service refuses it as "request is too large".
   static constexpr size_t kRequestSlackBytes = size_t{512} << 10;
 
-  Gateway(Service& service, size_t max_request_bytes);
+  // Returns a budget for the calls of grpc.health.v1, which belong to no tenant. The gateways of a
+  // server share one.
+  static std::shared_ptr<Budget> NewHealthBudget();
 
+  Gateway(Service& service, size_t max_request_bytes,
+          std::shared_ptr<Budget> health_calls = NewHealthBudget());
+
+  void BeforeInput() override { service_.BeforeInput(); }
   std::unique_ptr<http::Exchange> Open(const http::Request& request,
                                        http::Response& response) override;
 
@@ -30,7 +36,7 @@ class Gateway final : public http::Handler {
 
   Service& service_;
   const size_t max_message_bytes_;
-  Budget health_calls_;  // of grpc.health.v1, which belong to no tenant
+  const std::shared_ptr<Budget> health_calls_;
 };
 
 }  // namespace kvorum::etcd

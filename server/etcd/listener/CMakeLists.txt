@@ -1,2 +1,3 @@
 kvorum_library(kvorum_etcd_server SOURCES server.cc DEPS kvorum_etcd_gateway kvorum_http)
-kvorum_library(kvorum_etcd SOURCES etcd_listener.cc port_opener.cc DEPS kvorum_etcd_server kvorum_etcd_front kvorum_runtime)
+kvorum_library(kvorum_etcd SOURCES etcd_listener.cc etcd_loop.cc port_opener.cc
+               DEPS kvorum_etcd_server kvorum_etcd_front kvorum_runtime)

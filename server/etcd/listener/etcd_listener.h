@@ -15,7 +15,7 @@
 
 namespace kvorum::etcd {
 
-// Serves etcd's API on a thread of its own, and connects that thread to the node loop. Owned by
+// Serves etcd's API on threads of its own, and connects those loops to the node loop. Owned by
 // Daemon. Life: construct, pass feed() to NodeRunner::Start, Listen, Stop, stop the node, destroy.
 class EtcdListener {
  public:
@@ -38,13 +38,13 @@ class EtcdListener {
   void Stop();
 
   Numbers numbers() const;  // any thread
-  // Blocks until the loop answers, for at most `timeout`. Any thread but that loop.
+  // Blocks until all loops have answered, for at most `timeout`. Any thread but those loops.
   absl::StatusOr<v1::DescribeTrafficResponse> DescribeTraffic(
       const v1::DescribeTrafficRequest& request, Duration timeout);
 
  private:
-  class Loop;
-  const std::unique_ptr<Loop> loop_;
+  struct Loops;
+  const std::unique_ptr<Loops> loops_;
 };
 
 }  // namespace kvorum::etcd

@@ -86,11 +86,11 @@ void PortOpener::Update(const Member& member) {
       ports.push_back(std::move(port));
     }
   }
-  for (std::string& problem : server_.Serve(ports)) {
+  for (std::string& problem : server_.Serve(ports, loop_)) {
     problems.insert(std::move(problem));
   }
   for (const std::string& problem : problems) {
-    if (!problems_.contains(problem)) {
+    if (loop_ == 0 && !problems_.contains(problem)) {
       LogLine(LogLevel::kError, "etcd", problem);
     }
   }

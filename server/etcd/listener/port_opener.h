@@ -13,10 +13,11 @@
 namespace kvorum::etcd {
 
 // Makes the server accept connections on the main port and on the tenants' own ports, once the
-// member has caught up. Until then, clients use the other members. Etcd loop only.
+// member has caught up. Until then, clients use the other members. Each loop has its own, so
+// that the rules of a port change together with the image that the loop's calls see.
 class PortOpener {
  public:
-  explicit PortOpener(Server& server) : server_(server) {}
+  PortOpener(Server& server, size_t loop) : server_(server), loop_(loop) {}
 
   // Follows the member's image. It is cheap if the tenants' settings are unchanged.
   void Update(const Member& member);
@@ -35,6 +36,7 @@ class PortOpener {
   void UpdateAuthorities(const TenantsImage& image);
 
   Server& server_;
+  const size_t loop_;
   bool is_done_ = false;  // the ports follow `settings_hash_` and `registered_offset_`
   uint64_t settings_hash_ = 0;
   std::optional<int32_t> registered_offset_;

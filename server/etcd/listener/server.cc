@@ -9,6 +9,7 @@ Server::Server(const Options& options)
       http_({.name = "etcd",
              .security = options.security,
              .certificates = options.certificates,
+             .loops = options.loops,
              .max_connections = options.max_connections,
              .max_connections_setting = "client-max-connections",
              .releases_port = true,  // a refused client tries another member at once
@@ -16,9 +17,14 @@ Server::Server(const Options& options)
              .limits = options.limits,
              .on_first_expiry = options.on_first_expiry}) {}
 
-absl::Status Server::Listen(const std::string& address, Service& service) {
-  gateway_ = std::make_unique<Gateway>(service, max_request_bytes_);
-  return http_.Listen(address, *gateway_);
+absl::Status Server::Listen(const std::string& address, const std::vector<Service*>& services) {
+  const std::shared_ptr<Budget> health_calls = Gateway::NewHealthBudget();
+  std::vector<http::Handler*> handlers;
+  for (Service* service : services) {
+    gateways_.push_back(std::make_unique<Gateway>(*service, max_request_bytes_, health_calls));
+    handlers.push_back(gateways_.back().get());
+  }
+  return http_.Listen(address, handlers);
 }
 
 }  // namespace kvorum::etcd

@@ -19,11 +19,11 @@ SimEtcdListener::SimEtcdListener(World& world, SimProcess& process, Random rando
       random_(random),
       trims_(world),
       view_(etcd::CommittedView::Of(*MetadataImage::Empty()).tenants),
-      front_({.node_id = process.machine().key().node_id,
-              .generation = world.generation,
-              .url = "",
-              .slice = world.options.etcd_slice},
-             *this, *this, random_.Fork()) {
+      shared_({.node_id = process.machine().key().node_id,
+               .generation = world.generation,
+               .url = "",
+               .slice = world.options.etcd_slice}),
+      front_(shared_, *this, *this, random_.Fork()) {
   front_.Start();
 }
 

@@ -9,6 +9,7 @@
 
 #include "server/base/random.h"
 #include "server/etcd/front/front.h"
+#include "server/etcd/front/shared_context.h"
 #include "server/metadata/tenants/keyspace.h"
 #include "server/node/ports.h"
 #include "tests/sim/tenants/trim_checker.h"
@@ -83,6 +84,7 @@ class SimEtcdListener final : public CommitFeed, public etcd::Host, private etcd
   TimePoint next_turn_ = kNever;
   uint64_t turn_generation_ = 0;
   TimePoint paused_until_{};
+  etcd::SharedContext shared_;
   etcd::Front front_;
 };
 

@@ -74,7 +74,7 @@ class GatewayFixture : public ::testing::Test {
   // Starts the server with `options_`, unless it runs already.
   uint16_t port() {
     if (!server_.has_value()) {
-      EXPECT_TRUE(server_.emplace(options_).Listen("127.0.0.1:0", service_).ok());
+      EXPECT_TRUE(server_.emplace(options_).Listen("127.0.0.1:0", {&service_}).ok());
       server_->Post([server = &*server_] { server->Serve({Server::Port()}); });
     }
     return server_->port();
