@@ -5,10 +5,8 @@
 #include <algorithm>
 #include <cerrno>
 #include <fstream>
-#include <string>
-#include <vector>
 
-#include "absl/strings/str_split.h"
+#include "server/daemon/cgroup.h"
 
 namespace kvorum {
 namespace {
@@ -34,18 +32,10 @@ MemoryLimits FindMemoryLimits(const std::filesystem::path& root) {
     }
   };
   std::ifstream groups = open(root / "proc/self/cgroup");
-  for (std::string line; std::getline(groups, line);) {
-    // A line has an id, the controllers and a path. Version 2 of cgroups names no controller.
-    const std::vector<std::string> fields = absl::StrSplit(line, absl::MaxSplits(':', 2));
-    if (fields.size() != 3 || (!fields[1].empty() && fields[1] != "memory")) {
-      continue;
-    }
-    std::filesystem::path folder = root / "sys/fs/cgroup" / fields[1];
-    for (const std::filesystem::path& name : std::filesystem::path(fields[2])) {
-      folder /= name.relative_path();
-      lower(limits.hard, folder / (fields[1].empty() ? "memory.max" : "memory.limit_in_bytes"));
-      lower(limits.high, folder / "memory.high");
-    }
+  for (const std::filesystem::path& folder : CgroupFolders(groups, root, "memory")) {
+    lower(limits.hard, folder / "memory.max");
+    lower(limits.hard, folder / "memory.limit_in_bytes");  // in version 1 of cgroups
+    lower(limits.high, folder / "memory.high");
   }
   limits.high = std::min(limits.high, limits.hard);
   return limits;
