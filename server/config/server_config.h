@@ -66,6 +66,7 @@ struct ServerConfig {
   int64_t etcd_port_offset = 0;
   int64_t etcd_max_request_bytes = 3 << 19;
   int64_t etcd_max_txn_ops = 128;
+  int64_t etcd_loops = 0;  // 0: by the number of cores
 
   SecuritySettings security;
 

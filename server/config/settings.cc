@@ -450,6 +450,10 @@ constexpr auto kSettings = std::to_array<Setting>({
         "etcd-max-request-bytes", "Limit the size of a request on etcd-listener", 1024, 3 * kMiB),
     NumberSetting<&C::etcd_max_txn_ops>(
         "etcd-max-txn-ops", "Limit the operations of a transaction on etcd-listener", 1, 1000),
+    NumberSetting<&C::etcd_loops>("etcd-loops",
+                                  "Serve etcd-listener on this many threads; 0: one for every two "
+                                  "cores that the cgroup allows, from 1 to 8",
+                                  0, 64),
     SwitchSetting<&C::topic_deletion>(
         "topic-deletion",
         "Allow clients to delete topics, on every listener (delete.topic.enable)"),

@@ -3,8 +3,10 @@
 #include <chrono>
 #include <optional>
 
+#include "server/base/log.h"
 #include "server/base/status_macros.h"
 #include "server/config/listeners.h"
+#include "server/daemon/cpu_limit.h"
 #include "server/daemon/memory_limit.h"
 #include "server/offline/format.h"
 #include "server/security/secure_bytes.h"
@@ -30,6 +32,10 @@ std::unique_ptr<etcd::EtcdListener> MakeEtcdListener(const ServerConfig& config,
     return nullptr;
   }
   const auto max_request_bytes = static_cast<size_t>(config.etcd_max_request_bytes);
+  const size_t loops = config.etcd_loops > 0
+                           ? static_cast<size_t>(config.etcd_loops)
+                           : EtcdLoopsFor(LimitCoresByCgroup(CountAllowedCores()));
+  LogInfo("etcd", "the listener runs {} {}", loops, loops == 1 ? "loop" : "loops");
   return std::make_unique<etcd::EtcdListener>(
       etcd::FrontConfig{.node_id = properties.node_id,
                         .generation = properties.generation,
@@ -45,6 +51,7 @@ std::unique_ptr<etcd::EtcdListener> MakeEtcdListener(const ServerConfig& config,
       etcd::Server::Options{
           .security = config.security,
           .certificates = security->etcd_folder(),
+          .loops = loops,
           .max_connections = static_cast<size_t>(config.client_max_connections),
           .max_request_bytes = max_request_bytes,
           .budgets = &runner.budgets(),

@@ -188,9 +188,9 @@ inline constexpr auto kMetrics = std::to_array<MetricInfo>({
     {"kvorum_tenant_refusals_total", kCounter, "tenant", "Calls and watches refused for a limit"},
     {"kvorum_etcd_connections", kGauge, "", "Open connections of the etcd listener"},
     {"kvorum_etcd_loop_busy_seconds_total", kCounter, "",
-     "CPU time of the etcd listener's thread; a rate near 1 means that it is saturated"},
+     "Mean CPU time of the etcd listener's loops; a rate near 1 means that all are saturated"},
     {"kvorum_etcd_loop_delay_seconds", kGauge, "",
-     "Time that an event recently waited for the etcd listener's thread"},
+     "Time that an event recently waited for the slowest loop of the etcd listener"},
 
     // --- topics; all except the first two only on the active controller ---
     {"kvorum_topics", kGauge, "", "Topics", "GlobalTopicCount"},
