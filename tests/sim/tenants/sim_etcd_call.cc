@@ -4,19 +4,20 @@
 
 #include "server/base/check.h"
 #include "tests/sim/sim_process.h"
-#include "tests/sim/tenants/sim_etcd_listener.h"
+#include "tests/sim/tenants/sim_etcd_loop.h"
 
 namespace kvorum::sim {
 
-void SimEtcdCall::Open(etcd::Service& service, std::function<void()> on_ended) {
+void SimEtcdCall::Open(std::function<void()> on_ended) {
   on_ended_ = std::move(on_ended);
+  loop().BeforeInput();
   start_ = checker().Begin(setup_.tenant);
-  call_ = service.Open({.method = method_,
-                        .token = "",
-                        .principal = PrincipalOfTenant(start_.tenant->name()),
-                        .address = "client",
-                        .requires_leader = random().OneIn(1, 8)},
-                       *this);
+  call_ = loop().Open({.method = method_,
+                       .token = "",
+                       .principal = PrincipalOfTenant(start_.tenant->name()),
+                       .address = "client",
+                       .requires_leader = random().OneIn(1, 8)},
+                      *this);
   if (call_ != nullptr) {
     OnOpened();
   }
@@ -50,7 +51,8 @@ void SimEtcdCall::HalfClose() {
 }
 
 void SimEtcdCall::After(Duration delay, std::function<void()> task) {
-  process().etcd_listener().RunAfter(delay, [self = shared_from_this(), task = std::move(task)] {
+  loop().RunAfter(delay, [self = shared_from_this(), task = std::move(task)] {
+    self->loop().BeforeInput();  // the task can send a request
     if (!self->has_ended_) {
       task();
     }

@@ -14,14 +14,17 @@
 
 namespace kvorum::sim {
 
-// A client's call to one member. It stands in for the gateway, and runs on that member's etcd loop.
-// Owned by SimEtcdListener.
+class SimEtcdLoop;
+
+// A client's call to one member. It stands in for the gateway, and runs on one of that member's
+// etcd loops, which owns it.
 class SimEtcdCall : public etcd::CallSink, public std::enable_shared_from_this<SimEtcdCall> {
  public:
   struct Setup {
     World& world;
     CallChecker& checker;
     SimProcess& process;
+    SimEtcdLoop& loop;
     uint64_t tenant = 0;
     Random random;
   };
@@ -29,11 +32,12 @@ class SimEtcdCall : public etcd::CallSink, public std::enable_shared_from_this<S
   SimEtcdCall(Setup setup, etcd::Method method) : setup_(setup), method_(method) {}
 
   // Calls `on_ended` when the call has ended in any way.
-  void Open(etcd::Service& service, std::function<void()> on_ended);
+  void Open(std::function<void()> on_ended);
   // Ends the call without a result, as a client does that has gone.
   void Abandon();
   // Returns what the call still waits for, or an empty text if it may stay open.
   virtual std::string Missing() const { return "a call does not end"; }
+  SimEtcdLoop& loop() const { return setup_.loop; }
 
  protected:
   virtual void OnOpened() = 0;

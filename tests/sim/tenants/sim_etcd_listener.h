@@ -1,28 +1,24 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
-#include <deque>
-#include <functional>
 #include <map>
 #include <memory>
 #include <vector>
 
 #include "server/base/random.h"
-#include "server/etcd/front/front.h"
+#include "server/etcd/front/fact_board.h"
 #include "server/etcd/front/shared_context.h"
-#include "server/metadata/tenants/keyspace.h"
 #include "server/node/ports.h"
+#include "tests/sim/tenants/sim_etcd_loop.h"
 #include "tests/sim/tenants/trim_checker.h"
 #include "tests/sim/world.h"
 
 namespace kvorum::sim {
 
-class SimEtcdCall;
-
-// The etcd listener of one process: the real etcd::Front on a virtual loop of its own, connected to
-// the node as in production. It is the node's commit feed, and passes every event on to the
-// publisher. Owned by SimProcess.
-class SimEtcdListener final : public CommitFeed, public etcd::Host, private etcd::Backend {
+// The etcd listener of one process, with one to three loops. It is the node's commit feed, and
+// passes every event on to the publisher. Owned by SimProcess.
+class SimEtcdListener final : public CommitFeed {
  public:
   SimEtcdListener(World& world, SimProcess& process, Random random);
   ~SimEtcdListener() override;
@@ -35,57 +31,28 @@ class SimEtcdListener final : public CommitFeed, public etcd::Host, private etcd
   // Call it at the end of each turn of the node loop.
   void Flush();
 
-  // Host. The simulated clients run on this loop too.
-  Now ReadClock() override;
-  void Post(std::function<void()> task) override;
-  void RunAfter(Duration delay, std::function<void()> task) override;
-  void RunInBackground(std::function<bool()> work, std::function<void(bool)> done) override;
+  SimEtcdLoop& loop(size_t index) { return *loops_[index]; }
+  SimEtcdLoop& DrawLoop() { return loop(random_.Below(loops_.size())); }
+  // Returns the open calls of all loops.
+  std::vector<std::shared_ptr<SimEtcdCall>> calls() const;
+  // Returns the highest revision of the tenant that any loop has put into a reply.
+  int64_t& AnsweredRevisionOf(uint64_t tenant) { return answered_revisions_[tenant]; }
 
-  // Keeps the call until it has ended, and opens it in the next turn.
-  void Accept(const std::shared_ptr<SimEtcdCall>& call);
-  const std::map<uint64_t, std::shared_ptr<SimEtcdCall>>& calls() const { return calls_; }
-  // Opens the calls ahead of all waiting work of this loop and of the node, even if both are
-  // paused. REQUIRES: the node is in a turn.
+  // These apply to each loop. See SimEtcdLoop.
   void Overtake(Now now, const std::vector<std::shared_ptr<SimEtcdCall>>& calls);
-
-  // Returns the tenant as the front sees it, or null.
-  const tenants::Keyspace* ViewOf(TenantId tenant) const;
-  // Returns how often the front got an image that lacks changes of the tenant since the last one.
-  int GapsOf(TenantId tenant) { return gaps_[tenant]; }
-
   void PauseUntil(TimePoint when);
-  // Abandons all calls, because the process ends.
   void Die();
 
  private:
-  // Backend.
-  void Write(std::vector<etcd::OutgoingWrite> writes) override;
-  void SendBarrier(etcd::BarrierId id, v1::ReadBarrierRequest request) override;
-
-  void OnNode(std::function<void(Now)> task);
-  void DeliverFacts();
-  void RunTasks(int count);
-  void ScheduleTurnAt(TimePoint when);
-  void RunTurn();
-
   World& world_;
   SimProcess& process_;
   Random random_;
   TrimChecker trims_;
-  std::vector<etcd::Fact> facts_;    // collected during the node's current turn
-  std::vector<etcd::Fact> flushed_;  // waiting for this loop
-  SharedImage<TenantsImage> view_;
-  std::map<TenantId, int> gaps_;
-  std::deque<std::function<void()>> tasks_;
-  std::multimap<TimePoint, std::function<void()>> timers_;  // by the machine's clock
-  std::map<uint64_t, std::shared_ptr<SimEtcdCall>> calls_;
-  uint64_t last_call_ = 0;
-  const Now* overtaking_ = nullptr;  // set during Overtake
-  TimePoint next_turn_ = kNever;
-  uint64_t turn_generation_ = 0;
-  TimePoint paused_until_{};
+  std::map<uint64_t, int64_t> answered_revisions_;
   etcd::SharedContext shared_;
-  etcd::Front front_;
+  const size_t loop_count_;
+  etcd::FactBoard board_;
+  std::vector<std::unique_ptr<SimEtcdLoop>> loops_;
 };
 
 }  // namespace kvorum::sim

@@ -119,7 +119,7 @@ SimProcess* TenantWorkload::DrawMember() {
 }
 
 SimEtcdCall::Setup TenantWorkload::SetupFor(SimProcess& process, uint64_t tenant) {
-  return {world_, checker_, process, tenant, random_.Fork()};
+  return {world_, checker_, process, process.etcd_listener().DrawLoop(), tenant, random_.Fork()};
 }
 
 void TenantWorkload::Call() {
@@ -135,7 +135,8 @@ void TenantWorkload::Call() {
   }
   // A burst fills batches and shares barriers.
   for (int64_t count = random_.OneIn(1, 10) ? random_.Between(2, 8) : 1; count > 0; --count) {
-    process->etcd_listener().Accept(DrawCall(*process, *tenants[random_.Below(tenants.size())]));
+    const auto call = DrawCall(*process, *tenants[random_.Below(tenants.size())]);
+    call->loop().Accept(call);
   }
 }
 
@@ -214,8 +215,8 @@ void TenantWorkload::Disturb() {
   } else if (kind == 3) {
     DeafenMember(process->id().node);
   } else if (kind == 4) {
-    world_.log.Line("the etcd loop of {} stalls", process->id());
-    process->etcd_listener().PauseUntil(
+    world_.log.Line("an etcd loop of {} stalls", process->id());
+    process->etcd_listener().DrawLoop().PauseUntil(
         world_.queue.now() + std::chrono::milliseconds(LogUniform(random_, 500, 12'000)));
   } else if (!process->is_shutting_down()) {
     // Its batches are still on their way, or uncommitted, when the next process sends its own.
@@ -261,7 +262,7 @@ void TenantWorkload::DeafenMember(NodeId member) {
 
 std::string TenantWorkload::Missing(const std::vector<SimProcess*>& members) {
   for (SimProcess* member : members) {
-    for (const auto& [id, call] : member->etcd_listener().calls()) {
+    for (const std::shared_ptr<SimEtcdCall>& call : member->etcd_listener().calls()) {
       if (const std::string missing = call->Missing(); !missing.empty()) {
         return fmt::format("L13: on {}, {}", member->id(), missing);
       }
@@ -284,10 +285,10 @@ bool TenantWorkload::HasAnsweredWrite(SimProcess& member, uint64_t tenant) {
     write = LastWrite::kSent;
     etcdserverpb::TxnRequest txn;
     txn.add_success()->mutable_request_put()->set_key(std::string(kTenantKeys[0]));
-    member.etcd_listener().Accept(
-        MakeUnaryCall(SetupFor(member, tenant), txn, [&write](bool is_definite) {
-          write = is_definite ? LastWrite::kAnswered : LastWrite::kDue;
-        }));
+    const auto call = MakeUnaryCall(SetupFor(member, tenant), txn, [&write](bool is_definite) {
+      write = is_definite ? LastWrite::kAnswered : LastWrite::kDue;
+    });
+    call->loop().Accept(call);
   }
   return write == LastWrite::kAnswered;
 }

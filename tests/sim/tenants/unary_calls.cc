@@ -1,5 +1,6 @@
 #include "tests/sim/tenants/unary_calls.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -8,6 +9,7 @@
 #include "server/base/check.h"
 #include "server/etcd/api/errors.h"
 #include "tests/sim/sim_process.h"
+#include "tests/sim/tenants/sim_etcd_listener.h"
 
 namespace kvorum::sim {
 namespace {
@@ -56,7 +58,12 @@ class UnaryEtcdCall final : public SimEtcdCall {
       : SimEtcdCall(setup, method), request_(std::move(request)), report_(std::move(on_ended)) {}
 
  private:
+  int64_t& answered_revision() const {
+    return process().etcd_listener().AnsweredRevisionOf(start().tenant->id);
+  }
+
   void OnOpened() override {
+    earlier_revision_ = answered_revision();
     if (random().OneIn(1, 30)) {
       After(std::chrono::milliseconds(LogUniform(random(), 1, 3000)), [this] { Abandon(); });
     }
@@ -107,6 +114,12 @@ class UnaryEtcdCall final : public SimEtcdCall {
     } else if (IsUnknownOutcome(status)) {
       checker().OnUnknownOutcome(start(), request_);
     }
+    if (status.ok() && std::holds_alternative<etcdserverpb::TxnRequest>(request_)) {
+      KVORUM_CHECK(reply_->revision >= earlier_revision_,
+                   "invariant 57 TenantReply: {} answers with revision {} after it has sent {}",
+                   process().id(), reply_->revision, earlier_revision_);
+      answered_revision() = std::max(answered_revision(), reply_->revision);
+    }
     if (report_ != nullptr) {
       report_(is_definite);
     }
@@ -115,6 +128,7 @@ class UnaryEtcdCall final : public SimEtcdCall {
   const EtcdRequest request_;
   const std::function<void(bool)> report_;
   std::optional<ExpectedReply> reply_;
+  int64_t earlier_revision_ = 0;  // that the member had sent when this call arrived
 };
 
 class LeaseQueryCall final : public SimEtcdCall {

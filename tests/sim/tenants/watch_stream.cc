@@ -10,7 +10,7 @@
 #include "server/metadata/tenants/keyspace.h"
 #include "tests/sim/sim_process.h"
 #include "tests/sim/tenants/request_draws.h"
-#include "tests/sim/tenants/sim_etcd_listener.h"
+#include "tests/sim/tenants/sim_etcd_loop.h"
 #include "tests/sim/tenants/tenant_workload.h"
 
 namespace kvorum::sim {
@@ -42,10 +42,8 @@ class WatchStream final : public SimEtcdCall {
   };
 
   const TenantTimeline& tenant() const { return *start().tenant; }
-  const tenants::Keyspace& view() const {
-    return *process().etcd_listener().ViewOf(TenantId(tenant().id));
-  }
-  int gaps() const { return process().etcd_listener().GapsOf(TenantId(tenant().id)); }
+  const tenants::Keyspace& view() const { return *loop().ViewOf(TenantId(tenant().id)); }
+  int gaps() const { return loop().GapsOf(TenantId(tenant().id)); }
 
   void OnOpened() override {
     Create();
