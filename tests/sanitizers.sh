@@ -3,6 +3,7 @@
 # report fails the run, also that of a controller whose death its test would not notice. Builds what the
 # tests need, JOBS compilers at a time (2). Names of presets choose, and what follows `--` goes to
 # ctest: tests/sanitizers.sh tsan -- -L unit
+# The clusters in tests/etcd run three etcd loops on any machine, so their tests cover what the loops share.
 # TARGETS limits the build to those CMake targets, for a run of only some tests.
 set -euo pipefail
 cd "$(dirname "$0")/.."

@@ -76,9 +76,10 @@ PROCESS_TESTS = Build("process-tests", f"""
 CONDA_TESTS = Build("conda-tests", "deploy/conda.sh cmake --build build/conda", (CONDA,))
 
 THREADED_PROGRAMS = ("kvorumd kvorumctl demo_broker integration_test locks_test store_driver node_driver "
-                     "storage_test storage_unit_test runtime_test net_test rpc_test")
+                     "storage_test storage_unit_test runtime_test net_test rpc_test gateway_unit_test")
 THREADED_TESTS = ("^(Store|Transaction|LockLibrary|Failover|WritePipeline|KeyValue)Test[.]|"
-                  "^(store_cpp|node_cpp|storage|storage_unit|runtime|net|rpc|etcd_differential|etcd_processes)_test$")
+                  "^(store_cpp|node_cpp|storage|storage_unit|runtime|net|rpc|gateway_unit|"
+                  "etcd_differential|etcd_processes)_test$")
 THREADED = Build("tsan-programs", preset("tsan", f"{THREADED_PROGRAMS} kvorum_tsan_grpc"), (TOOLS,),
                  files("build/tsan/bin", f"{THREADED_PROGRAMS} *.so"))
 
