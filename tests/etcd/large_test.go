@@ -21,7 +21,7 @@ import (
 
 var isFullSize = flag.Bool("full-size", false, "give the tests of large data their full sizes; they need a release build")
 
-var isSanitized = flag.Bool("sanitized", false, "do not check resident memory, because it includes a sanitizer's own")
+var isSanitized = flag.Bool("sanitized", false, "make fewer attempts, and do not check resident memory, because it includes a sanitizer's own")
 
 // patientFlags keep a busy machine from causing an election.
 var patientFlags = []string{"--quorum-fetch-timeout-ms=8000", "--quorum-disk-stall-timeout-ms=0", "--quorum-loop-stall-timeout-ms=0"}

@@ -17,6 +17,7 @@ var onEtcd = flag.Bool("on-etcd", false, "test etcd instead of Kvorum, to check 
 
 func init() {
 	flag.StringVar(&cluster.Programs, "bin", "../../build/quick/bin", "the directory of kvorumd and kvorumctl")
+	flag.IntVar(&cluster.Loops, "loops", cluster.Loops, "the number of etcd loops of each controller, unless a test sets it")
 	flag.StringVar(&cluster.EtcdPrograms, "etcd-bin", "", "the directory of etcd, etcdctl and etcdutl (default: etcd-tools in -bin)")
 }
 

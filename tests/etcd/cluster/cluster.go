@@ -31,6 +31,7 @@ const Tenant = "test"
 type Options struct {
 	Etcd        bool
 	Size        int
+	Loops       int      // of each controller; 0 uses the variable Loops
 	Flags       []string // for every server
 	Environment []string // for every server, as NAME=VALUE
 	TenantFlags []string

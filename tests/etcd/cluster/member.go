@@ -64,7 +64,7 @@ func (m *Member) kvorumFlags() []string {
 		"--controller-listener", m.peer, "--controller-advertised", m.advertisedPeer,
 		"--etcd-listener", m.Address, "--etcd-advertised", m.Address,
 	}
-	flags = append(flags, m.tenantPortFlags()...)
+	flags = slices.Concat(flags, m.tenantPortFlags(), m.cluster.loopFlags())
 	if m.cluster.TLS {
 		flags = append(flags, "--tls-directory", m.certificates())
 		if !slices.Contains(m.cluster.Flags, "--authorization=on") {

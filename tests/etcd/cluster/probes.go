@@ -71,14 +71,26 @@ func (p *Process) ThreadClock(name string) func() time.Duration {
 	threads, _ := filepath.Glob(p.procPath("task/*"))
 	for _, thread := range threads {
 		if text, _ := os.ReadFile(thread + "/comm"); string(text) == name+"\n" {
-			return func() (cpu time.Duration) {
-				text, _ := os.ReadFile(thread + "/schedstat")
-				fmt.Sscan(string(text), &cpu)
-				return cpu
-			}
+			return func() time.Duration { return threadTime(thread) }
 		}
 	}
 	return nil
+}
+
+// ThreadTimes returns the CPU time of each thread, by its directory in /proc.
+func (p *Process) ThreadTimes() map[string]time.Duration {
+	times := map[string]time.Duration{}
+	threads, _ := filepath.Glob(p.procPath("task/*"))
+	for _, thread := range threads {
+		times[thread] = threadTime(thread)
+	}
+	return times
+}
+
+func threadTime(thread string) (cpu time.Duration) {
+	text, _ := os.ReadFile(thread + "/schedstat")
+	fmt.Sscan(string(text), &cpu)
+	return cpu
 }
 
 // CreateSnapshot makes one controller write a snapshot. That needs no leader.
