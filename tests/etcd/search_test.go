@@ -5,6 +5,7 @@ import (
 	"flag"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -21,7 +22,7 @@ var (
 
 func newSearch(t *testing.T) *costly.Search {
 	return &costly.Search{
-		Random: rand.New(rand.NewPCG(*seed, 0)), Scale: *searchScale, QuietTTL: 3 * time.Second,
+		Random: rand.New(rand.NewPCG(*seed, 0)), Scale: *searchScale, QuietTTL: 3 * time.Second, Loops: 1,
 		Scope: func(f func(cluster.TB)) {
 			if !t.Run("state", func(t *testing.T) { f(t) }) {
 				t.FailNow()
@@ -51,7 +52,7 @@ func requireNoStall(t *testing.T, findings []costly.Finding) {
 func TestRandomLoadsHarmNoNeighbour(t *testing.T) {
 	t.Parallel()
 	search := newSearch(t)
-	search.Scale, search.QuietTTL, search.Flags = 0.01, time.Hour, patientFlags
+	search.Scale, search.QuietTTL, search.Flags, search.Loops = 0.01, time.Hour, patientFlags, cluster.Loops
 	for range 2 {
 		search.Explore(7)
 	}
@@ -78,7 +79,7 @@ func TestSearchForTheCostliestLoads(t *testing.T) {
 	}
 	costliest := search.Costliest(10)
 	if *saveFile != "" {
-		cluster.Must(t, os.WriteFile(*saveFile, append(ok(json.MarshalIndent(costliest, "", "  "))(t), '\n'), 0o644))
+		cluster.Must(t, os.WriteFile(*saveFile, append(ok(json.MarshalIndent(slices.Concat(costliest, costly.Unsearched()), "", "  "))(t), '\n'), 0o644))
 	}
 	t.Logf("the search has run %d loads with the seed %d", len(search.Findings), *seed)
 	requireNoHarm(t, append(search.Findings, costliest...))

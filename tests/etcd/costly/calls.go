@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -25,7 +26,8 @@ type calls struct {
 	isJSON, isHTTP1               bool
 	bodies                        [][]byte // used in turn
 	callers, repeats, connections int
-	reading                       string // "" reads each response, "never" leaves it unread, and "cancels" ends it after its head
+	reading                       string      // "" reads each response, "never" leaves it unread, and "cancels" ends it after its head
+	handshake                     *tls.Config // if it is set, the callers only connect
 }
 
 // tally counts calls. A stream is accepted with its first response.
@@ -70,6 +72,9 @@ func newCalls(c chooser, s *state, method protoreflect.MethodDescriptor, callers
 }
 
 func chooseCalls(c chooser, s *state) *calls {
+	if c.option("method", methodOptions...) == handshakeMethod {
+		return &calls{callers: c.amount("callers", 3000), handshake: s.tls}
+	}
 	method, messages := methods[cmp.Or(c.option("method", methodOptions...), "Range")], 1
 	if method.IsStreamingClient() {
 		messages += c.amount("messages", 20_000)
@@ -89,6 +94,10 @@ func (k *calls) appendTo(body []byte, request proto.Message) []byte {
 
 // send returns when all calls have ended, or soon after ctx has.
 func (k *calls) send(ctx context.Context, address, token string, count *tally) {
+	if k.handshake != nil {
+		k.shakeHands(ctx, address, count)
+		return
+	}
 	transport := &http.Transport{Protocols: &http.Protocols{}, MaxConnsPerHost: 1000, HTTP2: &http.HTTP2Config{MaxReceiveBufferPerStream: 128 << 10}}
 	transport.Protocols.SetHTTP1(k.isHTTP1)
 	transport.Protocols.SetUnencryptedHTTP2(!k.isHTTP1)

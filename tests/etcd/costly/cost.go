@@ -1,8 +1,9 @@
 package costly
 
 import (
-	"bytes"
+	"bufio"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"net"
 	"strconv"
@@ -58,24 +59,26 @@ func (c Cost) String() string {
 
 // probeEtcdLoop asks for /version until ctx ends, and returns the most CPU time that the loop used while a
 // request waited. It reads the clock before it looks for the answer, so its own delays can only lower the result.
-func probeEtcdLoop(ctx context.Context, connection *net.TCPConn, clock func() time.Duration) (longest time.Duration) {
+// The connection carries `requests`, which can add TLS.
+func probeEtcdLoop(ctx context.Context, connection *net.TCPConn, requests net.Conn, clock func() time.Duration) (longest time.Duration) {
 	socket, _ := connection.SyscallConn()
-	buffer := make([]byte, 4096)
+	answers := bufio.NewReader(requests)
+	defer context.AfterFunc(ctx, func() { connection.SetDeadline(time.Now()) })()
 	for ctx.Err() == nil {
-		if _, err := connection.Write([]byte("GET /version HTTP/1.1\r\nHost: probe\r\n\r\n")); err != nil {
+		if _, err := requests.Write([]byte("GET /version HTTP/1.1\r\nHost: probe\r\n\r\n")); err != nil {
 			break
 		}
-		for start, answer := clock(), []byte(nil); !bytes.Contains(answer, []byte("}")); {
+		for start := clock(); ; {
 			time.Sleep(2 * time.Millisecond)
-			used, length, err := clock()-start, 0, error(nil)
-			socket.Control(func(fd uintptr) { length, err = syscall.Read(int(fd), buffer) })
-			if length > 0 {
-				answer = append(answer, buffer[:length]...)
-			} else if err != syscall.EAGAIN {
-				return longest
-			} else if answer == nil {
-				longest = max(longest, used)
+			used, err := clock()-start, error(nil)
+			socket.Control(func(fd uintptr) { _, _, err = syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK) })
+			if err != syscall.EAGAIN {
+				break
 			}
+			longest = max(longest, used)
+		}
+		if _, err := answers.ReadBytes('}'); err != nil {
+			break
 		}
 	}
 	return longest
@@ -173,6 +176,13 @@ func (a *arena) measure(all []*calls, linger time.Duration) (cost Cost) {
 	probe, err := otherHost.Dial("tcp", a.tenant.address)
 	cluster.Must(a.t, err)
 	defer probe.Close()
+	requests := probe
+	if config := a.TLSConfig(""); config != nil {
+		config.ServerName, _, _ = net.SplitHostPort(a.tenant.address)
+		secured := tls.Client(probe, config)
+		cluster.Must(a.t, secured.HandshakeContext(a.ctx))
+		requests = secured
+	}
 	clock := a.tenant.member.ThreadClock("kv-etcd")
 	if clock == nil || clock() == 0 {
 		a.t.Fatalf("/proc does not show the CPU time of the thread kv-etcd")
@@ -180,7 +190,11 @@ func (a *arena) measure(all []*calls, linger time.Duration) (cost Cost) {
 
 	ctx, stop := context.WithCancel(a.ctx)
 	var observers sync.WaitGroup
-	observers.Go(func() { cost.EtcdLoopMillis = float64(probeEtcdLoop(ctx, probe.(*net.TCPConn), clock).Milliseconds()) })
+	if a.Loops == 1 { // with several, the thread of the probe's connection is unknown
+		observers.Go(func() {
+			cost.EtcdLoopMillis = float64(probeEtcdLoop(ctx, probe.(*net.TCPConn), requests, clock).Milliseconds())
+		})
+	}
 	observers.Go(func() {
 		for ; ctx.Err() == nil && cost.Harm == ""; time.Sleep(50 * time.Millisecond) {
 			if err := a.quiet.Put(a.ctx); err != nil {

@@ -43,6 +43,7 @@ type Search struct {
 	Scale    float64       // multiplies the limits of all amounts
 	QuietTTL time.Duration // of the quiet tenant's lease
 	Flags    []string      // for the controllers
+	Loops    int           // of each controller; only with one does a cost include the time of the etcd loop
 	// Scope runs f, and then the cleanups that f has registered.
 	Scope func(f func(cluster.TB))
 
@@ -55,7 +56,7 @@ func (s *Search) round(state Load, calls []Load, random *rand.Rand) (found []Fin
 	s.Scope(func(t cluster.TB) {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 		defer cancel()
-		a := &arena{Cluster: cluster.StartRelease(t, cluster.Options{Flags: s.Flags}), t: t, ctx: ctx}
+		a := &arena{Cluster: cluster.StartRelease(t, cluster.Options{Flags: s.Flags, Loops: s.Loops, TLS: calls[0].NeedsTLS()}), t: t, ctx: ctx}
 		a.quiet, a.epoch = NewQuiet(ctx, t, a.Client(QuietLogin(a.Cluster)), s.QuietTTL), a.Leader().AwaitMetrics().Sum("kvorum_raft_epoch")
 		choices := chooser{given: state, made: Load{}, random: random, scale: s.Scale}
 		a.tenant = newTenant(ctx, a.Cluster, choices)

@@ -3,6 +3,7 @@ package costly
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"strings"
@@ -40,6 +41,7 @@ type state struct {
 
 	oldest, newest int64 // revisions
 	address        string
+	tls            *tls.Config // nil without TLS
 	connection     *grpc.ClientConn
 	root           context.Context
 	token          string
@@ -212,7 +214,7 @@ func newTenant(ctx context.Context, c *cluster.Cluster, choices chooser) *Tenant
 	if own.flag("uses_follower", 2) {
 		t.member = c.Others(t.member)[0]
 	}
-	t.address, t.root = t.member.Address, ctx
+	t.address, t.tls, t.root = t.member.Address, c.TLSConfig(""), ctx
 	t.connection = c.Client(clientv3.Config{Endpoints: cluster.URLs(t.member)}).ActiveConnection()
 	t.Problem = errors.Join(t.fill(), t.addUsers())
 	if watches := t.chooseWatches(own); watches != nil {
@@ -231,7 +233,11 @@ func (t *Tenant) chooseCalls(c chooser) []*calls {
 
 // send makes the calls at once, and cancels those that outlast 1.5 s, or less at a small scale.
 func (t *Tenant) send(ctx context.Context, all []*calls, count *tally) {
-	ctx, cancel := context.WithTimeout(ctx, time.Duration(min(1500, 400+5000*t.chooser.scale))*time.Millisecond)
+	limit := time.Duration(min(1500, 400+5000*t.chooser.scale)) * time.Millisecond
+	if all[0].handshake != nil {
+		limit = 10 * time.Second // the server's own limit; handshakes that take turns all end late
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var senders sync.WaitGroup
 	for _, k := range all {
