@@ -4,6 +4,8 @@
 // Each server has three members, with fsync. The sets "headline", "wide" and "own" keep both clusters running, and report
 // the medians of short slices in which they take turns. The set "scenarios" starts new clusters for each round, and
 // reports the medians of the rounds, and the most failed writes of any round.
+// The set "loops" compares one etcd loop of Kvorum with several. It runs only on request, and exits with 1 if it
+// misses a target.
 // Arguments are regular expressions that select sets or rows by their whole name.
 package main
 
@@ -22,8 +24,8 @@ import (
 )
 
 var (
-	rounds   = flag.Int("rounds", 0, "the number of pairs of slices, or of rounds (default: 11 for headline and own, 7 for wide and 9 for scenarios)")
-	duration = flag.Duration("duration", 0, "the length of a measurement (default: 240ms for headline and own, 40ms for wide and 3s for scenarios)")
+	rounds   = flag.Int("rounds", 0, "the number of pairs of slices, or of rounds (default: 11 for headline and own, 7 for wide, 9 for scenarios and 5 for loops)")
+	duration = flag.Duration("duration", 0, "the length of a measurement (default: 240ms for headline and own, 40ms for wide and 3s for the others)")
 	scale    = flag.Float64("scale", 1, "multiply the amounts of data and of idle watches by this")
 	only     = flag.String("only", "", "run only kvorum, etcd or other")
 	bin      = flag.String("bin", "build/release/bin", "the directory of kvorumd and kvorumctl")
@@ -45,6 +47,9 @@ type row struct {
 	name    string
 	measure func(*trial) []metric
 }
+
+// tlsRows tells which scenarios need a cluster with TLS. allRows fills it.
+var tlsRows = map[string]bool{}
 
 // Rows with these prefixes need tenants, so they leave out etcd.
 const costlyPrefix, footprintPrefix = "costly-", "footprint-"
@@ -72,7 +77,8 @@ func allRows() (rows []row) {
 		row{"planes-1", func(t *trial) []metric { return t.planes(1) }},
 		row{"planes-200", func(t *trial) []metric { return t.planes(200) }})
 	for i, finding := range costly.Saved() {
-		rows = append(rows, row{fmt.Sprint(costlyPrefix, i+1), func(t *trial) []metric { return t.besideLoad(finding.Load) }})
+		name := fmt.Sprint(costlyPrefix, i+1)
+		rows, tlsRows[name] = append(rows, row{name, func(t *trial) []metric { return t.besideLoad(finding.Load) }}), finding.Load.NeedsTLS()
 	}
 	return append(rows, footprintRows()...)
 }
@@ -91,7 +97,7 @@ func compare(r row, servers []string) {
 	for round := range cmp.Or(*rounds, 9) {
 		for turn := range servers {
 			server := servers[(round+turn)%len(servers)]
-			metrics := r.measure(startTrial(server, false, r.name == "memory" || (*scale > 1 && r.name != "upkeep")))
+			metrics := r.measure(startTrial(server, tlsRows[r.name], r.name == "memory" || (*scale > 1 && r.name != "upkeep")))
 			endTrials()
 			if *verbose {
 				fmt.Fprintln(os.Stderr, r.name, server, metrics)
@@ -133,6 +139,7 @@ func main() {
 		return
 	}
 	flag.StringVar(&cluster.EtcdPrograms, "etcd-bin", "", "the directory of etcd (default: etcd-tools in -bin)")
+	flag.IntVar(&cluster.Loops, "loops", 0, "the number of etcd loops of each controller (default: the controller chooses)")
 	flag.Parse()
 	cluster.EtcdPrograms = cmp.Or(cluster.EtcdPrograms, *bin+"/etcd-tools")
 	rival := "etcd"
@@ -165,8 +172,12 @@ func main() {
 		names = append(names, r.name)
 		return !isSelected("scenarios", r.name)
 	})
-	if !hasRates && len(rows) == 0 {
-		usageError("no row matches. The sets are headline, wide, own and scenarios, and the rows are: %s", strings.Join(names, " "))
+	loops := slices.DeleteFunc(loopsRows(), func(r loopsRow) bool {
+		names = append(names, r.name)
+		return flag.NArg() == 0 || !isSelected(loopsSet, r.name)
+	})
+	if !hasRates && len(rows)+len(loops) == 0 {
+		usageError("no row matches. The sets are headline, wide, own, scenarios and loops, and the rows are: %s", strings.Join(names, " "))
 	}
 	if hasRates {
 		printRatesHead(servers)
@@ -186,5 +197,8 @@ func main() {
 	}
 	for _, r := range rows {
 		compare(r, servers)
+	}
+	if len(loops) > 0 && !compareLoops(loops) {
+		os.Exit(1)
 	}
 }

@@ -88,14 +88,17 @@ func (t *trial) updates() []metric {
 		revisions[i] = response.Header.Revision
 		written.Add(1)
 		return nil
-	}, func() {
-		for i := range seen {
-			for seen[i].Load() < written.Load() {
-				cluster.Must(t, t.ctx.Err())
-				time.Sleep(time.Millisecond)
-			}
+	}, func() { t.awaitEvents(seen, written.Load()) }).metrics()
+}
+
+// awaitEvents waits until each watcher's counter has reached `count`.
+func (t *trial) awaitEvents(seen []atomic.Int64, count int64) {
+	for i := range seen {
+		for seen[i].Load() < count {
+			cluster.Must(t, t.ctx.Err())
+			time.Sleep(time.Millisecond)
 		}
-	}).metrics()
+	}
 }
 
 // list reads all keys at one revision. A page size of 0 reads them in one response.

@@ -62,24 +62,25 @@ func endTrials() {
 
 // startTrial starts a cluster, which runs until endTrials.
 func startTrial(server string, tls, raisesQuota bool) *trial {
-	isEtcd := server == "etcd"
+	options := cluster.Options{Etcd: server == "etcd", TLS: tls}
+	if raisesQuota {
+		if options.TenantFlags = []string{"--max-bytes=4GiB"}; options.Etcd {
+			options.Flags = []string{"--quota-backend-bytes=8000000000"}
+		}
+	}
+	return startTrialWith(server, options)
+}
+
+func startTrialWith(server string, options cluster.Options) *trial {
 	if cluster.Programs = *bin; server == "other" {
 		cluster.Programs = *other
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Hour)
 	t := &trial{ctx: ctx, web: &http.Transport{MaxIdleConnsPerHost: 16, DisableCompression: true}}
-	options := cluster.Options{Etcd: isEtcd, TLS: tls, Flags: strings.Fields(*flags)}
-	if isEtcd {
-		options.Flags = nil
-	}
-	if raisesQuota {
-		if options.TenantFlags = []string{"--max-bytes=4GiB"}; isEtcd {
-			options.Flags = []string{"--quota-backend-bytes=8000000000"}
-		}
-	}
-	if isEtcd {
+	if options.Etcd {
 		t.Cluster = cluster.Start(t, options)
 	} else {
+		options.Flags = strings.Fields(*flags)
 		t.Cluster = cluster.StartRelease(t, options)
 	}
 	t.client = t.Client(clientv3.Config{})
