@@ -80,7 +80,8 @@ rpc::Security::Options SecurityOptionsOf(const ServerConfig& config) {
           .kafka_host = KafkaEndpoint(config).value_or(HostPort()).host,
           .shares_port = config.client_listener == config.controller_listener,
           .etcd_host = EtcdHasTls(config) ? EtcdEndpoint(config).value_or(HostPort()).host : "",
-          .etcd_tls_directory = config.etcd_tls_directory};
+          .etcd_tls_directory = config.etcd_tls_directory,
+          .etcd_certificates_directory = config.etcd_certificates_directory};
 }
 
 }  // namespace kvorum

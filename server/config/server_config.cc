@@ -90,6 +90,9 @@ absl::Status CheckEtcd(const ServerConfig& config) {
         "etcd-listener and kafka-listener exclude each other, because a hand-back to Kafka could "
         "not keep the tenants; use a separate cluster for each");
   }
+  if (!config.etcd_certificates_directory.empty() && !EtcdHasTls(config)) {
+    return InvalidRequest("etcd-certificates-directory needs TLS on etcd-listener; set tls-directory");
+  }
   if (EtcdHasTls(config) && !config.security.has_tls()) {
     return InvalidRequest(
         "etcd-tls-directory needs tls-directory, because without it any client of client-listener "

@@ -438,6 +438,9 @@ constexpr auto kSettings = std::to_array<Setting>({
     {"etcd-tls-directory",
      "Use a separate TLS directory for etcd-listener; empty: tls-directory; off: plaintext",
      [](const ServerConfig& config) { return config.etcd_tls_directory; }, SetEtcdTlsDirectory},
+    TextSetting<&C::etcd_certificates_directory>(
+        "etcd-certificates-directory",
+        "Read the server certificates of tenants' ports from subdirectories of this directory"),
     {"etcd-tenant-ports",
      "Let tenants have their own ports in this range, such as 2401-2500, on the host of "
      "etcd-listener; off: disabled",

@@ -2,6 +2,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
 
 #include "server/base/budget.h"
 #include "server/base/time.h"
@@ -36,6 +39,9 @@ struct ControllerConfig {
   // are fair among owners, so this default is above their sum.
   size_t max_pending_replies = 100'000;
   int32_t tenant_slice = 1'000;  // keys that the leader changes for one tenant in one step
+  // Returns when the server certificate of this name expires, or nullopt if it cannot be loaded. It
+  // is null without an etcd listener.
+  std::function<std::optional<int64_t>(const std::string&)> port_certificate_expiry_ms = nullptr;
   RequestRetention requests;
   size_t max_recent_changes = 100'000;  // known to if_unchanged_since; some 100 bytes each
   size_t max_applied_waits = 5'000;     // writes that wait for brokers; more of these are shed

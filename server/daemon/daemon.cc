@@ -337,6 +337,7 @@ void Daemon::StartNode() {
   const AccessPolicy access = AccessPolicyOf(config_.security, refusal_log_);
   NodeConfig node = MakeNodeConfig(config_, properties_, client_endpoint_);
   node.controller.access = access;
+  ReportPortCertificates(config_, *security_, node);
   node.controller.policy.check_own_configs =
       [&source = host_->source()](const ConfigsImage& before, const ConfigsImage& after) {
         return source.CheckOwnConfigs(before, after);

@@ -18,9 +18,26 @@ void AddEtcdSettings(const ServerConfig& config, NodeConfig& node) {
   node.controller.policy.secure_bytes = &SecureBytes;
   node.controller.policy.first_tenant_port = config.etcd_first_tenant_port;
   node.controller.policy.last_tenant_port = config.etcd_last_tenant_port;
+  node.controller.policy.is_etcd_plaintext =
+      config.etcd_listener.has_value() && !EtcdHasTls(config);
+  node.controller.policy.has_etcd_certificates = !config.etcd_certificates_directory.empty();
   if (config.etcd_first_tenant_port != 0) {
     node.etcd_port_offset = static_cast<int32_t>(config.etcd_port_offset);
   }
+}
+
+void ReportPortCertificates(const ServerConfig& config, const rpc::Security& security,
+                            NodeConfig& node) {
+  if (!config.etcd_listener.has_value()) {
+    return;
+  }
+  node.controller.port_certificate_expiry_ms =
+      [all = security.port_certificates()](const std::string& name) {
+        return (all == nullptr ? std::nullopt : all->ExpiryOf(name))
+            .transform([](tls::Time end) -> int64_t {
+              return end.time_since_epoch() / std::chrono::milliseconds(1);
+            });
+      };
 }
 
 std::unique_ptr<etcd::EtcdListener> MakeEtcdListener(const ServerConfig& config,
@@ -47,7 +64,8 @@ std::unique_ptr<etcd::EtcdListener> MakeEtcdListener(const ServerConfig& config,
                         .denials = &denials,
                         .first_tenant_port = config.etcd_first_tenant_port,
                         .last_tenant_port = config.etcd_last_tenant_port,
-                        .port_offset = static_cast<int32_t>(config.etcd_port_offset)},
+                        .port_offset = static_cast<int32_t>(config.etcd_port_offset),
+                        .port_certificates = security->port_certificates()},
       etcd::Server::Options{
           .security = config.security,
           .certificates = security->etcd_folder(),

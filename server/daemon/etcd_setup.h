@@ -13,6 +13,10 @@ namespace kvorum {
 // Gives the node this controller's etcd listener, the ports of tenants and a source of secrets.
 void AddEtcdSettings(const ServerConfig& config, NodeConfig& node);
 
+// Lets the leader's status report the server certificates of the tenants' ports.
+void ReportPortCertificates(const ServerConfig& config, const rpc::Security& security,
+                            NodeConfig& node);
+
 // Returns null unless `config` has an etcd listener.
 std::unique_ptr<etcd::EtcdListener> MakeEtcdListener(const ServerConfig& config,
                                                      const MetaProperties& properties,

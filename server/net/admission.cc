@@ -43,7 +43,8 @@ absl::StatusOr<SslHandle> Admission::Accept(const std::string& address, TimePoin
   }
   const MutexLock lock(tls_mutex_);
   SslHandle session = tls_->NewSession(ticket.own_authorities.get());
-  if (session == nullptr) {
+  if (session == nullptr ||
+      (ticket.own_identity != nullptr && !PresentIdentity(session.get(), *ticket.own_identity))) {
     return InvalidRequest("TLS cannot use this controller's certificates");
   }
   return session;

@@ -46,6 +46,8 @@ class Admission {
     // The CAs that only this connection's port trusts, or null. Set them before Accept.
     std::shared_ptr<const std::vector<tls::Certificate>> own_authorities;
     bool has_own_issuer = false;  // one of those has issued the client's certificate
+    // The server certificate of this connection's port, or null. Set it before Accept.
+    std::shared_ptr<const tls::Identity> own_identity;
   };
 
   Admission(const Options& options, BudgetRegistry* budgets);

@@ -77,6 +77,17 @@ std::string UseIdentity(SSL_CTX* context, const tls::Identity& identity) {
   return "";
 }
 
+bool PresentIdentity(SSL* session, const tls::Identity& identity) {
+  SSL_certs_clear(session);  // a key of another type would stay beside the new one
+  bool is_ok = SSL_use_certificate(session, identity.leaf().parsed.get()) == 1 &&
+               SSL_use_PrivateKey(session, tls::ReadKey(identity.key_pem).get()) == 1;
+  for (size_t i = 1; is_ok && i < identity.chain.size(); ++i) {
+    is_ok = SSL_add1_chain_cert(session, identity.chain[i].parsed.get()) == 1;
+  }
+  ERR_clear_error();
+  return is_ok;
+}
+
 std::vector<tls::Certificate> PeerChainOf(const SSL* connection) {
   std::vector<tls::Certificate> certificates;
   X509* leaf = SSL_get0_peer_certificate(connection);

@@ -21,6 +21,9 @@ std::string TakeTlsError();
 // string.
 std::string UseIdentity(SSL_CTX* context, const tls::Identity& identity);
 
+// Makes one connection present `identity` instead of its context's. The trusted CAs stay the same.
+bool PresentIdentity(SSL* session, const tls::Identity& identity);
+
 // Returns the certificates that the peer sent, leaf first, or an empty vector if it sent none.
 std::vector<tls::Certificate> PeerChainOf(const SSL* connection);
 

@@ -52,7 +52,7 @@ ARROWS = {
     "client/cpp": ([TLS, "kvorum/v1", ADDRESS_TEXT, f"{TEXT}/message_text.h", f"{TEXT}/utf8.h"],
                    NO_ROCKSDB + NO_SPDLOG + [r"<CLI/"]),
     "client/cli": (["client/cpp", "client/flags", BALANCE, "client/common/scram", TEXT, TLS, "kvorum/v1", "kvorum/dev/v1",
-                    "google/rpc", FILE, HEALTH, ETCD_SNAPSHOT],
+                    "google/rpc", FILE, HEALTH, ETCD_SNAPSHOT, "etcd", "server/base/mutants.h"],
                    NO_ROCKSDB + NO_SPDLOG),
     "client/examples": (["client/cpp", "kvorum/v1", "google/rpc"], NO_ROCKSDB + NO_SPDLOG),
     "server/base": (["kvorum/v1/error.pb.h"], NO_GRPC + NO_ROCKSDB + NO_PROTOBUF),
@@ -93,7 +93,7 @@ ARROWS = {
                             [r"<grpc"] + NO_ROCKSDB + NO_SPDLOG + NO_ASIO),
     "server/etcd/listener": (["server/base", "server/etcd/api", "server/etcd/gateway", "server/etcd/front",
                               "server/metadata", "server/net/http", "server/node/write_weight.h", "server/runtime",
-                              TLS],
+                              "server/security/port_certificates.h", TLS],
                              NO_IO_LIBRARIES + NO_ASIO),
     "server/offline": (["server/base", "server/config", "server/raft", "server/node", "storage", "storage/datadir",
                         "storage/rocksdb", "kvorum/v1", TEXT], NO_IO_LIBRARIES),
@@ -150,9 +150,10 @@ KNOWN_CYCLES = {
     ("client/cli/tenant", "client/cli/commands"),
 }
 
-# Whoever makes credentials decides who is trusted: one file on each side.
+# Whoever makes credentials decides who is trusted: one file on each side, and one for the etcd that moves in.
 CREDENTIALS = re.compile(r"\bgrpc::(experimental::)?(Insecure|Ssl|Tls)\w*Credentials\(")
-MAKERS_OF_CREDENTIALS = ["client/cpp/src/transport_security.cc", "server/rpc/transport/transport_security.cc"]
+MAKERS_OF_CREDENTIALS = ["client/cpp/src/transport_security.cc", "server/rpc/transport/transport_security.cc",
+                         "client/cli/tenant/etcd_source.cc"]
 
 INCLUDE = re.compile(r'^\s*#include\s+"([^"]+)"', re.MULTILINE)
 

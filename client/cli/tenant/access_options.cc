@@ -84,6 +84,30 @@ void AddTenantPortOptions(CLI::App& command, TenantPortArgs& args, bool is_new) 
   CLI::Option* required = command.add_flag_callback(
       "--require-certificate", [&args] { args.port.set_requires_certificate(true); },
       "Refuse connections to the tenant's port without a client certificate");
+  const auto add_text = [&](const std::string& name, const std::string& type,
+                            std::string* (v1::TenantPort::*field)(), const std::string& help,
+                            const std::string& removal) {
+    CLI::Option* option =
+        command
+            .add_option_function<std::string>(
+                "--" + name,
+                [&args, field](const std::string& text) { *(args.port.*field)() = text; }, help)
+            ->type_name(type)
+            ->check(ValidateTenantValue);
+    if (!is_new) {
+      command
+          .add_flag_callback(
+              "--no-" + name, [&args, field] { (args.port.*field)()->clear(); }, removal)
+          ->excludes(option);
+    }
+  };
+  add_text("server-certificate", "NAME", &v1::TenantPort::mutable_server_certificate,
+           "Present the certificate in this subdirectory of etcd-certificates-directory on the "
+           "tenant's port",
+           "Present the listener's certificate");
+  add_text("advertise", "URLS", &v1::TenantPort::mutable_advertised_urls,
+           "Report these URLs in the member list, separated by commas",
+           "Report the controllers' addresses in the member list");
   if (!is_new) {
     command
         .add_flag_callback(

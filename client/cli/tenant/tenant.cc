@@ -57,6 +57,13 @@ ExitCode FinishWithTenantCost(const CommandContext& context, const Result<Respon
   return code;
 }
 
+// Returns true if the leader has ignored the port's certificate or its URLs.
+template <typename Response>
+bool IsPortIdentityIgnored(const v1::TenantPort& wanted, const Result<Response>& answer) {
+  return answer.ok() && (wanted.has_server_certificate() || wanted.has_advertised_urls()) &&
+         !answer->tenant().port().has_server_certificate();
+}
+
 ExitCode RunTenantCreate(const CommandContext& context, const TenantArgs& args) {
   v1::CreateTenantRequest request;
   request.set_name(args.name);
@@ -77,10 +84,13 @@ ExitCode RunTenantCreate(const CommandContext& context, const TenantArgs& args) 
       FindTenant(context, args.name).ok()) {
     return context.LeaveUnchanged(fmt::format("tenant {} exists", args.name));
   }
+  if (IsPortIdentityIgnored(request.port(), answer)) {
+    return context.Refuse(kOldControllersText, ExitCode::kFailed);
+  }
   if (answer.ok() && args.principal().empty()) {
     context.err << Format(
         "note: no client can use the tenant until you run `kvorumctl tenant bind {} --principal "
-        "User:NAME`\n",
+        "User:NAME`, or import users\n",
         args.name);
   }
   return FinishWithTenantCost(
@@ -122,6 +132,9 @@ ExitCode RunTenantAlter(const CommandContext& context, const TenantArgs& args) {
     return ConfirmOpenTenant(context, request);
   }
   const auto answer = context.client->AlterTenant(WithTenantOptions(context, request));
+  if (IsPortIdentityIgnored(request.port(), answer)) {
+    return context.Refuse(kOldControllersText, ExitCode::kFailed);
+  }
   const std::string done = Format("{} the {} of tenant {}", context.dry_run ? "would set" : "set",
                                   !sets_port    ? "limits"
                                   : sets_limits ? "limits and the port"

@@ -11,6 +11,7 @@
 #include "server/commands/acls/acl_filter.h"
 #include "server/commands/credentials/credentials_commands.h"
 #include "server/commands/tenants/access_guard.h"
+#include "server/commands/tenants/port_identity.h"
 #include "server/commands/tenants/tenant_ports.h"
 #include "server/commands/tenants/user_limits.h"
 #include "server/metadata/common/record_visit.h"
@@ -245,6 +246,7 @@ absl::Status ChangeAccess(const CommandContext& context, const AccessChange& cha
   KVORUM_RETURN_IF_ERROR(ChangePort(context, change.port, record, effects));
   KVORUM_RETURN_IF_ERROR(ChangeBindings(context.image.features(), change, record, effects));
   KVORUM_RETURN_IF_ERROR(SettlePort(context.image, change.port, record));
+  KVORUM_RETURN_IF_ERROR(CheckPortCanBeServed(context.policy, before, record));
   KVORUM_RETURN_IF_ERROR(CheckPrincipalsAreFree(context.image.tenants(), record));
   const auto is_anonymous = [](const auto& item) { return item.principal() == kAnonymous; };
   const AccessIntent intent{.allows_anonymous = change.allows_anonymous,

@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
+#include "server/commands/tenants/port_identity.h"
 #include "server/metadata/common/record_visit.h"
 #include "server/metadata/common/request_checks.h"
 #include "server/metadata/tenants/tenant.h"
@@ -50,6 +51,7 @@ absl::Status CheckClientCa(const std::string& pem) {
 // Returns true if `record` has something that only a port of its own can serve.
 bool NeedsOwnPort(const v1::TenantRecord& record) {
   return !record.client_ca().empty() || record.requires_certificate() || !record.roles().empty() ||
+         !record.server_certificate().empty() || !record.advertised_urls().empty() ||
          std::ranges::any_of(record.bindings(), [](const v1::TenantBinding& binding) {
            return binding.is_local() || binding.only_roles() ||
                   !binding.password().bcrypt().empty();
@@ -123,7 +125,7 @@ absl::Status ChangePort(const CommandContext& context, const v1::TenantPort& req
     effects.emplace_back(record.requires_certificate() ? "require a certificate"
                                                        : "require no certificate");
   }
-  return absl::OkStatus();
+  return ChangePortIdentity(request, record, effects);
 }
 
 absl::Status SettlePort(const MetadataImage& image, const v1::TenantPort& request,
@@ -145,7 +147,8 @@ absl::Status SettlePort(const MetadataImage& image, const v1::TenantPort& reques
     }
     if (NeedsOwnPort(record) && !is_anonymous) {
       return InvalidRequest(
-          "a shared port cannot serve a client CA, required certificates, roles or users with "
+          "a shared port cannot serve a client CA, required certificates, a server certificate, "
+          "advertised URLs, roles or users with "
           "names of their own; remove those, or use --port with main or a number");
     }
     if (NeedsOwnPort(record)) {

@@ -99,15 +99,25 @@ class MaintenanceCall final : public FrontCall {
     if (!IsVoter(self)) {
       nodes.push_back(self);
     }
+    std::vector<std::string> advertised;
+    if (const tenants::Tenant* owner = context().access.OwnerOfPort(grant().port)) {
+      advertised.assign(owner->settings->advertised_urls().begin(),
+                        owner->settings->advertised_urls().end());
+    }
     etcdserverpb::MemberListResponse response;
     for (const NodeId node : nodes) {
       etcdserverpb::Member& listed = *response.add_members();
       listed.set_id(member.IdOf(node));
       listed.set_name(fmt::format("kvorum-{}", node));
       listed.set_islearner(!IsVoter(node));
-      if (std::string url = UrlOf(node); !url.empty()) {
+      if (std::string url = UrlOf(node); !url.empty() && advertised.empty()) {
         listed.add_clienturls(std::move(url));
       }
+    }
+    // Every member gets a URL, and every URL is listed.
+    for (size_t i = 0; !advertised.empty() && i < std::max(nodes.size(), advertised.size()); ++i) {
+      response.mutable_members(static_cast<int>(i % nodes.size()))
+          ->add_clienturls(advertised[i % advertised.size()]);
     }
     ReplyWithHeader(std::move(response));
   }

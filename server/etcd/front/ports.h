@@ -21,6 +21,10 @@
 #include "server/publish/committed_state.h"
 #include "server/publish/freshness.h"
 
+namespace kvorum {
+class PortCertificates;
+}  // namespace kvorum
+
 namespace kvorum::etcd {
 
 struct FrontConfig {
@@ -38,6 +42,7 @@ struct FrontConfig {
   int32_t first_tenant_port = 0;
   int32_t last_tenant_port = 0;
   int32_t port_offset = 0;
+  std::shared_ptr<PortCertificates> port_certificates = nullptr;  // optional
 };
 
 // The parts of a committed image that the front needs. It holds no others, so that the node can

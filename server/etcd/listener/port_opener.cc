@@ -9,6 +9,7 @@
 #include "client/common/tls/certificate.h"
 #include "server/base/log.h"
 #include "server/metadata/tenants/tenant.h"
+#include "server/security/port_certificates.h"
 
 namespace kvorum::etcd {
 namespace {
@@ -57,6 +58,24 @@ std::map<std::string, std::chrono::system_clock::time_point> PortOpener::Describ
   return expiries;
 }
 
+std::string PortOpener::AddCertificate(const FrontConfig& config, const v1::TenantRecord& tenant,
+                                       Server::Port& port) {
+  if (tenant.server_certificate().empty()) {
+    return "";
+  }
+  if (config.port_certificates != nullptr) {
+    port.certificate =
+        certificates_.emplace_back(config.port_certificates->Use(tenant.server_certificate()));
+  }
+  if (port.certificate != nullptr && port.certificate->identity() != nullptr) {
+    return "";
+  }
+  return fmt::format(
+      "the port of tenant {0} stays closed until etcd-certificates-directory has valid files "
+      "{1}/tls.crt and {1}/tls.key",
+      tenant.name(), tenant.server_certificate());
+}
+
 void PortOpener::Update(const Member& member) {
   const TenantsImage& image = *member.view.tenants;
   const FrontConfig& config = member.config;
@@ -72,11 +91,16 @@ void PortOpener::Update(const Member& member) {
   UpdateAuthorities(image);
   std::vector<Server::Port> ports(1);
   std::set<std::string> problems;
+  const auto still_in_use = std::exchange(certificates_, {});
+  bool serves_main_port = true;
   for (const auto& [number, id] : image.by_port) {
     const v1::TenantRecord& tenant = *image.Find(id)->settings;
     Server::Port port{.client_ca = tenant.client_ca(),
                       .requires_certificate = tenant.requires_certificate()};
-    if (number == tenants::kMainPort) {
+    if (std::string missing = AddCertificate(config, tenant, port); !missing.empty()) {
+      problems.insert(std::move(missing));
+      serves_main_port = serves_main_port && number != tenants::kMainPort;
+    } else if (number == tenants::kMainPort) {
       ports.front() = std::move(port);
     } else if (std::string problem = FindPortProblem(config, offset, tenant); !problem.empty()) {
       problems.insert(std::move(problem));
@@ -85,6 +109,9 @@ void PortOpener::Update(const Member& member) {
       port.number = static_cast<uint16_t>(number + *offset);
       ports.push_back(std::move(port));
     }
+  }
+  if (!serves_main_port) {
+    ports.erase(ports.begin());
   }
   for (std::string& problem : server_.Serve(ports, loop_)) {
     problems.insert(std::move(problem));

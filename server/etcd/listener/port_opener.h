@@ -3,9 +3,11 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "server/etcd/front/member.h"
 #include "server/etcd/listener/server.h"
@@ -34,6 +36,10 @@ class PortOpener {
   };
 
   void UpdateAuthorities(const TenantsImage& image);
+  // Gives `port` the tenant's own server certificate, if it has one. Returns why the port must stay
+  // closed, or an empty string.
+  std::string AddCertificate(const FrontConfig& config, const v1::TenantRecord& tenant,
+                             Server::Port& port);
 
   Server& server_;
   const size_t loop_;
@@ -42,6 +48,8 @@ class PortOpener {
   std::optional<int32_t> registered_offset_;
   std::set<std::string> problems_;                  // that were logged, and still exist
   std::map<std::string, Authorities> authorities_;  // by tenant
+  // Keeps the unusable ones in use too, so that their files are read again and reported.
+  std::vector<std::shared_ptr<const CertificateFolder>> certificates_;
 };
 
 }  // namespace kvorum::etcd

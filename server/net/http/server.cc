@@ -274,6 +274,9 @@ class Server::Loop {
     if (!client.rules->authorities.empty()) {
       client.ticket.own_authorities = {client.rules, &client.rules->authorities};
     }
+    if (const auto& certificate = client.rules->port.certificate; certificate != nullptr) {
+      client.ticket.own_identity = certificate->identity();
+    }
     client.owner = client.address;
     absl::StatusOr<SslHandle> tls =
         admission_.Accept(client.address, ReadSteadyTime(), client.ticket);

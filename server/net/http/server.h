@@ -56,6 +56,8 @@ class Server {
     int32_t label = 0;           // becomes Peer::port
     std::string client_ca = {};  // in PEM; it is trusted on this port, beside the server's CA
     bool requires_certificate = false;
+    // If set, the port presents this certificate instead of the server's. It must have an identity.
+    std::shared_ptr<const CertificateFolder> certificate = nullptr;
 
     friend bool operator==(const Port&, const Port&) = default;
   };

@@ -175,6 +175,9 @@ absl::Status Security::OpenExtraFolder() {
   if (extra_host().empty()) {
     return absl::OkStatus();
   }
+  if (!options_.etcd_certificates_directory.empty()) {
+    port_certificates_ = std::make_shared<PortCertificates>(options_.etcd_certificates_directory);
+  }
   if (extra_directory().empty()) {
     extra_folder_ = side(ListenerKind::kClients).folder;
     return absl::OkStatus();
@@ -185,6 +188,11 @@ absl::Status Security::OpenExtraFolder() {
   extra_folder_->Look(std::chrono::system_clock::now());
   const CertificateFolder::State state = extra_folder_->state();
   return state.own.has_value() ? absl::OkStatus() : InvalidRequest(state.problem);
+}
+
+std::vector<std::shared_ptr<CertificateFolder>> Security::PortFolders() const {
+  return port_certificates_ == nullptr ? std::vector<std::shared_ptr<CertificateFolder>>()
+                                       : port_certificates_->InUse();
 }
 
 void Security::Run() {
@@ -210,6 +218,9 @@ void Security::Run() {
     }
     if (extra_folder_ != nullptr && extra_folder_ != clients.folder) {
       extra_folder_->Look(now);
+    }
+    for (const auto& folder : PortFolders()) {
+      folder->Look(now);
     }
     clients.connections->CloseInvalid(now);
     controllers.connections->CloseInvalid(now);
@@ -372,6 +383,9 @@ v1::NodeSecurity Security::Describe(const CallerPtr& caller) const {
   if (out.problem().empty() && extra_folder_ != nullptr) {
     out.set_problem(extra_folder_->state().problem);
   }
+  for (const auto& folder : PortFolders()) {
+    out.set_problem(out.problem().empty() ? folder->state().problem : out.problem());
+  }
   return out;
 }
 
@@ -430,6 +444,15 @@ Security::Numbers Security::numbers() const {
     if (first_client_expiry_.has_value()) {
       numbers.certificates.push_back(NumbersOf(listener, "client", *first_client_expiry_));
     }
+  }
+  std::optional<Validity> first_of_ports;
+  for (const auto& folder : PortFolders()) {
+    const CertificateFolder::State state = folder->state();
+    numbers.are_files_valid = numbers.are_files_valid && state.problem.empty();
+    first_of_ports = Earlier(first_of_ports, Earlier(state.own, state.intermediate));
+  }
+  if (first_of_ports.has_value()) {
+    numbers.certificates.push_back(NumbersOf("tenant", "own", *first_of_ports));
   }
   // Every connected client was seen within this period, because its long calls had to restart.
   const tls::Time since = std::chrono::system_clock::now() -

@@ -23,6 +23,7 @@
 #include "server/rpc/transport/transport_security.h"
 #include "server/security/certificate_folder.h"
 #include "server/security/gate.h"
+#include "server/security/port_certificates.h"
 
 namespace kvorum::rpc {
 
@@ -46,7 +47,8 @@ class Security {
     std::string kafka_host = std::string();        // empty without a Kafka listener
     bool shares_port = false;                      // clients and controllers connect to one address
     std::string etcd_host = std::string();         // empty without an etcd listener that has TLS
-    std::string etcd_tls_directory = std::string();  // empty: as for clients
+    std::string etcd_tls_directory = std::string();           // empty: as for clients
+    std::string etcd_certificates_directory = std::string();  // empty if there is none
   };
   // Loads the certificates. An error names the unusable file.
   static absl::StatusOr<std::shared_ptr<Security>> Open(Options options);
@@ -121,6 +123,8 @@ class Security {
   std::shared_ptr<const CertificateFolder> kafka_folder() const { return extra_folder_; }
   // The same for the etcd listener, which excludes the Kafka listener.
   std::shared_ptr<const CertificateFolder> etcd_folder() const { return extra_folder_; }
+  // Returns the certificates of the tenants' ports, or null if they have no directory.
+  std::shared_ptr<PortCertificates> port_certificates() const { return port_certificates_; }
   // Sets the certificate that expires first among that listener's clients, for the metrics.
   void SetFirstClientExpiry(std::optional<Validity> first) EXCLUDES_LOCK(mutex_);
   // Sets the SCRAM users, whose passwords gRPC accepts on a SASL_SSL listener.
@@ -164,6 +168,7 @@ class Security {
     return serves_etcd() ? options_.etcd_tls_directory : settings().kafka.tls_directory;
   }
   void AddWarnings(v1::NodeSecurity& out) const EXCLUDES_LOCK(mutex_);
+  std::vector<std::shared_ptr<CertificateFolder>> PortFolders() const;
   void CreateCredentials();
   void Run() EXCLUDES_LOCK(mutex_);
   const Side& side(ListenerKind kind) const { return sides_[static_cast<size_t>(kind)]; }
@@ -173,6 +178,7 @@ class Security {
   const std::shared_ptr<Gate> gate_ = std::make_shared<Gate>();
   std::array<Side, 2> sides_;                        // by ListenerKind; they may share their folder
   std::shared_ptr<CertificateFolder> extra_folder_;  // Kafka's or etcd's; may be the clients'
+  std::shared_ptr<PortCertificates> port_certificates_;
   std::shared_ptr<grpc::ChannelCredentials> peer_credentials_;
   std::shared_ptr<PeerChains> answerers_;  // of outgoing connections, if they use TLS
 
