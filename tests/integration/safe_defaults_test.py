@@ -209,7 +209,7 @@ class AccessTest(SiteTest):
         self.assert_fails(site.set_password("create", "secret"), "controller 2 must not hold")
         site.ctl("tenant", "create", "app", ANONYMOUS)
         self.assertIn("trusted-network", call_etcd(site.etcd(2), "auth/user/add", name="a", password="b")["message"])
-        self.assert_fails(site.try_ctl("tenant", "alter", "app", "--require-certificate"), "controller 2 must not hold")
+        self.assert_fails(site.try_ctl("tenant", "alter", "app", "--require-certificate"), "has no TLS")
         site.nodes[2].stop()
         site.start(2, TRUSTED)
         observer = "--observer", f"--quorum-bootstrap-servers={site.listeners['controller'][2]}"

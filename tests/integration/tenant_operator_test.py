@@ -19,17 +19,20 @@ import json
 import random
 import shlex
 import signal
+import ssl
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from harness import TOP, Controllers, Sandbox, call_etcd, enter_network, say, wait_for
+from harness import TOP, Controllers, Sandbox, call_etcd, enter_network, run, say, wait_for
 
 PORTS = (24101, 24102, 24103, 24104)
 NAMES = ("red", "green", "blue")
 FLAG = "--allow-anonymous"
 SETTLE_S = 10  # a member opens and closes its ports shortly after a command has returned
+TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # each seed's cluster has another CA
+TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
 
 
 class Access(enum.IntEnum):
@@ -45,20 +48,24 @@ class Tenant:
     observed: Access = Access.NONE
     passwords: dict[str, str] = dataclasses.field(default_factory=dict)
     revoked: dict[str, str] = dataclasses.field(default_factory=dict)
-    needs_certificate: bool = False  # the controllers have no TLS, so no client can connect then
+    needs_certificate: bool = False  # the probes have none, so they cannot connect then
     values: list[str] = dataclasses.field(default_factory=list)  # its arguments for the chart's Job
 
 
 class Cluster(Controllers):
     def node_flags(self, node: int) -> Sequence[str]:
         return [f"--etcd-listener=127.0.0.1:{24000 + node}", f"--etcd-tenant-ports={PORTS[0]}-{PORTS[-1]}",
-                f"--etcd-port-offset={10 * node}"]
+                f"--etcd-port-offset={10 * node}", f"--tls-directory={self.box.folder}/tls/controller-{node}",
+                "--authorization=off"]
+
+    def admin_flags(self) -> Sequence[str]:
+        return [f"--tls-directory={self.box.folder}/tls/admin"]
 
 
 def call(port: int, path: str, token: str = "", /, node: int = 1, **fields: object) -> Any:
     """Calls etcd's JSON API. A closed port gives an empty response."""
     try:
-        return call_etcd(f"127.0.0.1:{port + 10 * node}", path, token, **fields)
+        return call_etcd(f"127.0.0.1:{port + 10 * node}", path, token, TLS, **fields)
     except (OSError, http.client.HTTPException):
         return {}
 
@@ -81,7 +88,6 @@ class Operator:
         self.vacated: dict[int, Tenant] = {}  # the ports that the clients of a protected tenant may still use
         self.log: list[str] = []
         self.outcomes = collections.Counter[str]()
-        cluster.ctl_text("tls", "dev-certificates", self.folder / "tls", "--controllers=1")
 
     def run(self, *words: str | Path) -> bool:
         result = self.cluster.try_ctl(*words)
@@ -260,7 +266,7 @@ class Operator:
         """A write that reaches a stopped follower on the tenant's former port must not be executed in the tenant."""
         tenant, port, leader = self.tenants[name], self.free_port(), self.cluster.leader()
         follower, key = leader % 3 + 1, f"late-{len(self.log)}"
-        late = http.client.HTTPConnection("127.0.0.1", tenant.port + 10 * follower, timeout=60)
+        late = http.client.HTTPSConnection("127.0.0.1", tenant.port + 10 * follower, timeout=60, context=TLS)
         if tenant.observed == Access.WRITE:
             wait_for(lambda: "header" in call(tenant.port, "kv/put", node=follower, key=b"probe"), "a follower serves")
             late.request("POST", "/v3/kv/range", '{"key": "YQ=="}')
@@ -337,6 +343,8 @@ class Operator:
 def run_seed(bin_dir: Path, seed: int, steps: int) -> collections.Counter[str]:
     with Sandbox() as box:
         cluster = Cluster(box, bin_dir)
+        run(bin_dir / "kvorumctl", "tls", "dev-certificates", box.folder / "tls")
+        cluster.variables["KVORUM_TLS_DIRECTORY"] = f"{box.folder}/tls/admin"
         cluster.init()
         operator = Operator(cluster, seed)
         try:
