@@ -66,7 +66,8 @@ void AddTenantLimitLabels(const tenants::Tenant& tenant, StatusLabels& labels) {
 
 void AddTenantProblemLabel(TenantProblem::Cause cause, StatusLabels& labels) {
   constexpr std::array kFromImage = {TenantProblem::CAUSE_IMPORT, TenantProblem::CAUSE_FULL,
-                                     TenantProblem::CAUSE_KEYS, TenantProblem::CAUSE_LEASES};
+                                     TenantProblem::CAUSE_KEYS, TenantProblem::CAUSE_LEASES,
+                                     TenantProblem::CAUSE_FROZEN};
   AddLabelIf(!std::ranges::contains(kFromImage, cause) && TenantProblem::Cause_IsValid(cause),
              cause == TenantProblem::CAUSE_HISTORY
                  ? "short history"
@@ -207,9 +208,10 @@ StatusLabels RowStatus::Of(const tenants::Tenant& tenant) const {
          .level = kCritical});
   } else if (!overview_.has_quorum()) {
     labels.push_back({.text = "unknown", .level = kInfo});
-  } else if (!tenant.Serves(overview_.quorum().header().committed().generation())) {
+  } else if (!tenant.IsReady(overview_.quorum().header().committed().generation())) {
     labels.push_back({.text = "not resumed", .level = kCritical});
   }
+  AddLabelIf(settings.is_frozen(), "frozen", kWarning, labels);
   AddLabelIf(tenants::FirstUrlOfTenant(image_.tenants(), settings).empty(), "no etcd listener",
              kWarning, labels);
   AddLabelIf(labels.empty(), "serving", kNormal, labels);

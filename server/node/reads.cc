@@ -258,12 +258,13 @@ absl::StatusOr<controller::QueryReply> Reads::AnswerFromImage(Now now, const Req
   if (decision.hides_list) {
     viewer.emplace(newest->acls(), *caller);
   }
-  const QueryContext context{*image, ports_.controller.liveness(),
-                             viewer.has_value() ? &*viewer : nullptr, &decision.items,
-                             ports_.controller.shard_reports()};
+  v1::ResponseHeader header = ports_.serving_state.MakeHeader();
+  const QueryContext context{
+      *image,          ports_.controller.liveness(),      viewer.has_value() ? &*viewer : nullptr,
+      &decision.items, ports_.controller.shard_reports(), header.committed().generation()};
   KVORUM_ASSIGN_OR_RETURN(auto response,
                           kvorum::Query(context, unpinned.has_value() ? *unpinned : request));
-  *response.mutable_header() = ports_.serving_state.MakeHeader();
+  *response.mutable_header() = std::move(header);
   if constexpr (IsList<Request>) {
     if (!response.page().next_page_token().empty() && image == newest && IsForLeader(call) &&
         request.options().consistency() != v1::CONSISTENCY_LOCAL) {

@@ -68,6 +68,8 @@ enum class Kind {
   kTenantSharesPort,
   kTenantOpen,
   kTenantCaExpiring,
+  kTenantFrozen,
+  kTenantCertificate,
   kBrokersRefused,
   kLocksWaiting,
 };
@@ -120,6 +122,8 @@ inline constexpr auto kKindNames = std::to_array<std::string_view>({"no_leader",
                                                                     "tenant_shares_port",
                                                                     "tenant_open",
                                                                     "tenant_ca_expiring",
+                                                                    "tenant_frozen",
+                                                                    "tenant_certificate",
                                                                     "brokers_refused",
                                                                     "locks_waiting"});
 static_assert(kKindNames.size() == static_cast<size_t>(Kind::kLocksWaiting) + 1);

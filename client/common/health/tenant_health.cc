@@ -65,6 +65,32 @@ void AddExpiringCa(const TenantProblem& problem, v1::HealthReport& report) {
              report);
 }
 
+void AddFrozenTenant(const std::string& name, v1::HealthReport& report) {
+  AddProblem(
+      Kind::kTenantFrozen, Severity::kWarning,
+      fmt::format("Tenant {} is frozen. Its clients get \"no leader\".", name),
+      fmt::format(
+          "If its clients have moved to another store, run `kvorumctl tenant delete {0}`. "
+          "If a move in was interrupted, repeat it. Otherwise run `kvorumctl tenant thaw {0}`.",
+          name),
+      report);
+}
+
+void AddPortCertificate(const TenantProblem& problem, v1::HealthReport& report) {
+  const bool is_valid = problem.seconds() > 0;
+  AddProblem(
+      Kind::kTenantCertificate, is_valid ? Severity::kWarning : Severity::kCritical,
+      is_valid
+          ? fmt::format("The server certificate of tenant {} expires in {} h.", problem.name(),
+                        (problem.seconds() + 3'599) / 3'600)
+          : fmt::format(
+                "The server certificate of tenant {} has expired, or the leader cannot load it.",
+                problem.name()),
+      "Put a valid tls.crt and tls.key into its subdirectory of etcd-certificates-directory on "
+      "every controller.",
+      report);
+}
+
 void AddTenantProblem(const TenantProblem& problem, v1::HealthReport& report) {
   const std::string& name = problem.name();
   switch (problem.cause()) {
@@ -119,6 +145,12 @@ void AddTenantProblem(const TenantProblem& problem, v1::HealthReport& report) {
       break;
     case TenantProblem::CAUSE_CA_EXPIRY:
       AddExpiringCa(problem, report);
+      break;
+    case TenantProblem::CAUSE_FROZEN:
+      AddFrozenTenant(name, report);
+      break;
+    case TenantProblem::CAUSE_SERVER_CERTIFICATE:
+      AddPortCertificate(problem, report);
       break;
     default:  // from a newer release
       break;

@@ -5,12 +5,15 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/base/status_macros.h"
 #include "server/commands/tenants/access_guard.h"
+#include "server/commands/tenants/port_identity.h"
 #include "server/commands/tenants/tenant_access.h"
 #include "server/commands/tenants/tenant_credentials.h"
 #include "server/commands/tenants/tenant_ports.h"
@@ -36,7 +39,12 @@ absl::StatusOr<v1::TenantRecord> BeginTenantImport(const tenants::Tenant& tenant
                                       kMaxImportedRevision));
   }
   const tenants::Keyspace& keyspace = tenant.keyspace;
-  if (!request.begin().replace() && tenant.settings->state() == v1::TENANT_STATE_SERVING &&
+  if (request.begin().requires_frozen() && !tenant.settings->is_frozen()) {
+    return InvalidRequest(fmt::format("the tenant {} is not frozen", request.name()));
+  }
+  const bool may_delete = request.begin().replace() || (request.begin().requires_frozen() &&
+                                                        tenant.settings->is_unused_import());
+  if (!may_delete && tenant.settings->state() == v1::TENANT_STATE_SERVING &&
       !(keyspace.keys().empty() && keyspace.leases().empty())) {
     return InvalidRequest(
         fmt::format("the tenant {} has {} keys and {} leases; use --replace to delete them first",
@@ -154,6 +162,7 @@ absl::StatusOr<v1::TenantRecord> FinishTenantImport(const CommandContext& contex
   tenants::DrawMissingSecret(context.policy.secure_bytes, context.random, record);
   record.set_trimmed(record.revision());
   record.set_state(v1::TENANT_STATE_SERVING);
+  record.set_is_unused_import(record.is_frozen());
   record.clear_import_id();
   record.clear_import_revision();
   record.set_change(fmt::format("finish an import of {} keys and {} leases", keys, leases));
@@ -172,9 +181,16 @@ absl::StatusOr<tenants::Tenant> RecreateTenant(const CommandContext& context,
   creation.mutable_limits()->set_keep_history_ms(tenants::KeepHistoryMs(saved));
   creation.mutable_port()->set_port(tenants::PortText(saved.port()));
   creation.mutable_port()->set_client_ca(saved.client_ca());
-  creation.mutable_port()->set_requires_certificate(saved.requires_certificate());
   KVORUM_ASSIGN_OR_RETURN(auto created, Execute(context, creation));
   v1::TenantRecord& record = *created.records.front().mutable_tenant();
+  // These are restored even if this controller cannot serve them yet.
+  record.set_requires_certificate(saved.requires_certificate());
+  v1::TenantPort identity;
+  tenants::DescribePortIdentity(saved, identity);
+  std::vector<std::string> effects;
+  KVORUM_RETURN_IF_ERROR(tenants::ChangePortIdentity(identity, record, effects));
+  // Its clients may have moved to another store since the freeze.
+  record.set_is_frozen(saved.is_frozen());
   // With another base, the jump could end below revisions that the tenant's clients have seen.
   record.set_base_revision(std::clamp<int64_t>(saved.base_revision(), 0, kMaxImportedRevision));
   return tenants::Tenant{.settings = std::make_shared<v1::TenantRecord>(std::move(record))};

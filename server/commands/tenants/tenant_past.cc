@@ -135,6 +135,9 @@ absl::StatusOr<CommandResult<v1::UndoTenantResponse>> Execute(
     const CommandContext& context, const v1::UndoTenantRequest& request) {
   KVORUM_ASSIGN_OR_RETURN(const tenants::Tenant* tenant,
                           FindCompleteTenant(context.image, request.name()));
+  if (tenant->settings->is_frozen()) {
+    return InvalidRequest("the tenant is frozen; run `kvorumctl tenant thaw` first");
+  }
   if (!tenant->Serves(context.generation)) {
     return InvalidRequest("the tenant does not serve yet; run `kvorumctl cluster resume` first");
   }

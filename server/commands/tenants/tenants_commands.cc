@@ -12,7 +12,9 @@
 #include "server/base/errors.h"
 #include "server/base/status_macros.h"
 #include "server/commands/tenants/access_guard.h"
+#include "server/commands/tenants/port_identity.h"
 #include "server/commands/tenants/tenant_access.h"
+#include "server/commands/tenants/tenant_freeze.h"
 #include "server/commands/tenants/tenant_ports.h"
 #include "server/commands/tenants/tenant_writes.h"
 #include "server/metadata/common/request_checks.h"
@@ -104,8 +106,8 @@ void DescribeBinding(const v1::TenantBinding& binding, bool with_salt,
 
 enum class TenantDetail { kForList, kAll, kWithSalts };
 
-v1::TenantInfo DescribeTenant(const MetadataImage& image, const v1::TenantRecord& settings,
-                              const tenants::Keyspace& keyspace,
+v1::TenantInfo DescribeTenant(const MetadataImage& image, uint64_t generation,
+                              const v1::TenantRecord& settings, const tenants::Keyspace& keyspace,
                               TenantDetail detail = TenantDetail::kAll) {
   v1::TenantInfo info;
   info.set_name(settings.name());
@@ -113,6 +115,9 @@ v1::TenantInfo DescribeTenant(const MetadataImage& image, const v1::TenantRecord
   info.set_state(settings.state());
   info.set_stranger_access(tenants::StrangerAccessOf(settings));
   info.set_is_open_confirmed(settings.is_open_confirmed());
+  info.set_is_frozen(settings.is_frozen());
+  info.set_is_unused_import(settings.is_unused_import());
+  info.set_is_held(settings.generation() != generation);
   info.mutable_limits()->set_max_bytes(settings.max_bytes());
   info.mutable_limits()->set_max_history_bytes(settings.max_history_bytes());
   info.mutable_limits()->set_max_leases(settings.max_leases());
@@ -127,6 +132,7 @@ v1::TenantInfo DescribeTenant(const MetadataImage& image, const v1::TenantRecord
   port.set_requires_certificate(settings.requires_certificate());
   if (detail != TenantDetail::kForList) {
     port.set_client_ca(settings.client_ca());
+    tenants::DescribePortIdentity(settings, port);
   }
   info.set_revision(keyspace.revision().value());
   info.set_compacted_revision(std::max<int64_t>(keyspace.compacted().value(), 0));
@@ -190,7 +196,8 @@ absl::StatusOr<CommandResult<v1::CreateTenantResponse>> Execute(
                                                record, changes));
   record.set_change(fmt::format("{}", fmt::join(changes, ", ")));
   CommandResult<v1::CreateTenantResponse> result;
-  *result.response.mutable_tenant() = DescribeTenant(context.image, record, empty.keyspace);
+  *result.response.mutable_tenant() =
+      DescribeTenant(context.image, context.generation, record, empty.keyspace);
   *result.records.emplace_back().mutable_tenant() = std::move(record);
   return result;
 }
@@ -205,8 +212,10 @@ absl::StatusOr<CommandResult<v1::AlterTenantResponse>> Execute(
                                                {request.port(), request.unbind(), request.bind(),
                                                 request.changes(), request.allow_anonymous()},
                                                record, changes));
+  KVORUM_RETURN_IF_ERROR(tenants::ChangeFreeze(*tenant, request, record, changes));
   CommandResult<v1::AlterTenantResponse> result;
-  *result.response.mutable_tenant() = DescribeTenant(context.image, record, tenant->keyspace);
+  *result.response.mutable_tenant() =
+      DescribeTenant(context.image, context.generation, record, tenant->keyspace);
   if (!changes.empty()) {
     record.set_change(fmt::format("{}", fmt::join(changes, ", ")));
     *result.records.emplace_back().mutable_tenant() = record;
@@ -233,8 +242,8 @@ absl::StatusOr<v1::ListTenantsResponse> Query(const QueryContext& context,
                                               const v1::ListTenantsRequest& request) {
   v1::ListTenantsResponse response;
   const auto add = [&](const tenants::Tenant& tenant, TenantDetail detail) {
-    *response.add_tenants() =
-        DescribeTenant(context.image, *tenant.settings, tenant.keyspace, detail);
+    *response.add_tenants() = DescribeTenant(context.image, context.generation, *tenant.settings,
+                                             tenant.keyspace, detail);
   };
   if (!request.name().empty()) {
     KVORUM_ASSIGN_OR_RETURN(const auto* tenant, FindTenant(context.image, request.name()));

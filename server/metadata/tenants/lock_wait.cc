@@ -23,7 +23,8 @@ std::chrono::seconds LockWaitOf(const Tenant& tenant, uint64_t generation) {
   // A lost history can have granted other leases, and given a lock to any of the known ones.
   const bool has_lost_writes = tenant.settings->generation() != generation || AwaitsBackup(tenant);
   if (state == v1::TENANT_STATE_DELETING ||
-      (state == v1::TENANT_STATE_IMPORTING && !has_lost_writes)) {
+      ((state == v1::TENANT_STATE_IMPORTING || tenant.settings->is_unused_import()) &&
+       !has_lost_writes)) {
     return {};
   }
   int64_t longest = has_lost_writes ? tenant.longest_lease_seconds : 0;

@@ -10,6 +10,7 @@
 namespace kvorum::tenants {
 
 bool Tenant::Serves(uint64_t generation) const {
+  KVORUM_MUTANT(FrozenTenantServes, return IsReady(generation));
   return IsReady(generation) && !settings->is_frozen();
 }
 
