@@ -42,7 +42,7 @@ void TenantDuty::Start(TimePoint now) {
     if (tenants::AwaitsBackup(*tenant) && !plan_.latest()->features().has_tenant_protection()) {
       // Level 12 cannot store the time to live of the backup's leases.
       upkeep_.AwaitLockHolders(now, id, std::chrono::seconds(tenants::kLongestLockSeconds));
-    } else if (!tenant->Serves(generation_)) {
+    } else if (!tenant->IsReady(generation_)) {
       upkeep_.AwaitLockHolders(now, id, tenants::LockWaitOf(*tenant, generation_));
     }
   }
@@ -239,8 +239,8 @@ void TenantDuty::BeforeAppend(Now now, const CommandRequest& command,
   const tenants::Tenant* before = plan_.latest()->tenants().Find(TenantId(record.id()));
   if (const v1::ImportTenantRequest* import = FindImportBegin(command)) {
     room_.Reserve(now.now, TenantId(record.id()), MemoryAfterImport(record, *import));
-    // The wait of a tenant that does not serve has begun earlier.
-    if (before == nullptr || before->Serves(generation_) ||
+    // The wait of a tenant that is not ready has begun earlier.
+    if (before == nullptr || before->IsReady(generation_) ||
         import->begin().lock_holders_stopped()) {
       upkeep_.AwaitLockHolders(now.now, TenantId(record.id()),
                                tenants::LockWaitOfImport(before, generation_, *import));
@@ -251,9 +251,10 @@ void TenantDuty::BeforeAppend(Now now, const CommandRequest& command,
   if (record.state() == v1::TENANT_STATE_DELETING) {
     upkeep_.AwaitLockHolders(now.now, TenantId(record.id()), Duration::zero());
   }
-  if (record.state() != v1::TENANT_STATE_SERVING) {
+  if (record.state() != v1::TENANT_STATE_SERVING || record.is_frozen()) {
     leases_.Drop(TenantId(record.id()));
-  } else if (before != nullptr && before->settings->state() == v1::TENANT_STATE_IMPORTING) {
+  } else if (before != nullptr && (before->settings->state() == v1::TENANT_STATE_IMPORTING ||
+                                   before->settings->is_frozen())) {
     leases_.Restart(TenantId(record.id()));
   }
   upkeep_.Note(now.now, TenantId(record.id()));

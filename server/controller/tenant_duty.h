@@ -53,8 +53,9 @@ class TenantDuty final : public LeaderDuty {
   // Adds the use of memory and disk, and the problems of tenants, to `status`.
   void Describe(Now now, const MetadataImage& image, v1::DataPlaneStatus& status) const {
     DescribeRoom(image, plan_.log().room(), status);
-    DescribeTenantProblems(image.tenants(), generation_, now,
-                           {upkeep_.lock_waits(), ca_expiries_ms_}, status);
+    DescribeTenantProblems(
+        image.tenants(), generation_, now,
+        {upkeep_.lock_waits(), ca_expiries_ms_, config_.port_certificate_expiry_ms}, status);
   }
   // The etcd listener reports these, because it parses the certificates. See TenantTimes.
   void SetCaExpiries(std::map<std::string, int64_t> expiries_ms) {

@@ -18,7 +18,8 @@ constexpr Duration kExpiryPause = std::chrono::milliseconds(100);
 
 // Returns true if the tenant serves, or waits only for its jump. `tenant` can be null.
 bool IsInService(const tenants::Tenant* tenant) {
-  return tenant != nullptr && tenant->settings->state() == v1::TENANT_STATE_SERVING;
+  return tenant != nullptr && tenant->settings->state() == v1::TENANT_STATE_SERVING &&
+         !tenant->settings->is_frozen();
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -36,6 +37,19 @@ bool IsHistoryShort(const tenants::Tenant& tenant, int64_t wall_ms) {
              kFillingTenantPercent;
 }
 
+// Returns the seconds that the port's own certificate has left if they are few, or 0 if it has
+// expired or cannot be loaded. Returns nullopt if there is no problem.
+std::optional<int64_t> FindCertificateProblem(const v1::TenantRecord& settings,
+                                              const TenantTimes& times, int64_t wall_ms) {
+  if (settings.server_certificate().empty() || times.certificate_expiry_ms == nullptr) {
+    return std::nullopt;
+  }
+  const int64_t left_ms =
+      times.certificate_expiry_ms(settings.server_certificate()).value_or(0) - wall_ms;
+  return left_ms < kExpiringCaMs ? std::optional(std::max<int64_t>(left_ms, 0) / 1'000)
+                                 : std::nullopt;
+}
+
 }  // namespace
 
 void DescribeTenantProblems(const TenantsImage& image, uint64_t generation, Now now,
@@ -61,9 +75,15 @@ void DescribeTenantProblems(const TenantsImage& image, uint64_t generation, Now 
         ca != times.ca_expiries_ms.end() && ca->second - now.wall_ms < kExpiringCaMs) {
       add(TenantProblem::CAUSE_CA_EXPIRY, 0, (ca->second - now.wall_ms) / 1'000);
     }
+    if (const std::optional<int64_t> left = FindCertificateProblem(settings, times, now.wall_ms)) {
+      add(TenantProblem::CAUSE_SERVER_CERTIFICATE, 0, *left);
+    }
     if (settings.state() != v1::TENANT_STATE_SERVING) {
       add(TenantProblem::CAUSE_IMPORT, 0);
       continue;
+    }
+    if (settings.is_frozen()) {
+      add(TenantProblem::CAUSE_FROZEN, 0);
     }
     // No client can connect if the port needs a certificate and has no TLS.
     if (const std::string url = tenants::FirstUrlOfTenant(image, settings);

@@ -1,7 +1,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "kvorum/v1/quorum.pb.h"
@@ -15,6 +17,8 @@ struct TenantTimes {
   std::map<TenantId, TimePoint> lock_waits = {};  // when each ends
   // When the first client CA of each tenant expires, in Unix milliseconds, by name.
   std::map<std::string, int64_t> ca_expiries_ms = {};
+  // See ControllerConfig::port_certificate_expiry_ms.
+  std::function<std::optional<int64_t>(const std::string&)> certificate_expiry_ms = nullptr;
 };
 
 // Adds the numbers of tenants to `status`, and the tenants that need an operator.

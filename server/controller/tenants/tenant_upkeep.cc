@@ -146,7 +146,9 @@ std::optional<v1::MetadataRecord> TenantUpkeep::Shorten(Now now, const Tenant& t
     return record;
   }
   // The newest revision cannot be compacted, and it may hold all the values that it has deleted.
-  if (keyspace.history_bytes() > limit && ages.old == keyspace.revision()) {
+  bool may_raise = !tenant.settings->is_frozen();
+  KVORUM_MUTANT(FrozenRevisionRises, may_raise = true);
+  if (may_raise && keyspace.history_bytes() > limit && ages.old == keyspace.revision()) {
     v1::TenantRecord& raised = *record.mutable_tenant() = tenant.ToRecord();
     raised.set_revision((keyspace.revision() + 1).value());
     raised.set_change("raise the revision to release deleted values");
