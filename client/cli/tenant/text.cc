@@ -22,7 +22,11 @@ int64_t TenantUsePercent(const v1::TenantInfo& tenant) {
 
 std::string TenantStateText(const v1::TenantInfo& tenant) {
   const std::string name = v1::TenantState_Name(tenant.state());
-  return name.empty() ? "unknown" : absl::AsciiStrToLower(name.substr(name.rfind('_') + 1));
+  if (tenant.state() == v1::TENANT_STATE_SERVING && (tenant.is_frozen() || tenant.is_held())) {
+    return tenant.is_frozen() ? "frozen" : "held";
+  }
+  return (name.empty() ? "unknown" : absl::AsciiStrToLower(name.substr(name.rfind('_') + 1))) +
+         (tenant.is_frozen() ? ",frozen" : "");
 }
 
 // Names the first principal, because a tenant can have a hundred.
@@ -134,6 +138,12 @@ void PrintTenantDetails(std::ostream& out, const v1::TenantInfo& tenant) {
   line("port:", tenant.port().port() +
                     (tenant.port().client_ca().empty() ? "" : ", with its own client CA") +
                     (tenant.port().requires_certificate() ? ", requires a certificate" : ""));
+  if (!tenant.port().server_certificate().empty()) {
+    line("presents:", "the server certificate " + tenant.port().server_certificate());
+  }
+  if (!tenant.port().advertised_urls().empty()) {
+    line("URLs:", tenant.port().advertised_urls());
+  }
   const auto authorities = tls::ParseCertificates(tenant.port().client_ca());
   for (const tls::Certificate& ca : authorities.value.value_or(std::vector<tls::Certificate>())) {
     line("client CA:",
