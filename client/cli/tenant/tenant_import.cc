@@ -1,3 +1,5 @@
+#include "client/cli/tenant/tenant_import.h"
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -31,18 +33,6 @@ constexpr int64_t kMinTenantTtlSeconds = 2;
 constexpr int64_t kMaxTenantTtlSeconds = 9'000'000'000;
 
 constexpr size_t kTenantStepBytes = 1 << 20;
-
-struct TenantImportArgs {
-  std::string name;
-  std::string path;
-  std::string prefix;
-  std::string source_tenant;  // in a backup; empty for `name`
-  bool replaces = false;
-  bool with_users = false;
-  bool is_sure = false;
-  bool allows_anonymous = false;
-  bool lock_holders_stopped = false;
-};
 
 size_t TenantBytesOf(const etcd_snapshot::Key& key) {
   return key.key.size() + key.value.size() + kTenantKeyOverheadBytes;
@@ -85,28 +75,40 @@ class TenantImporter {
     if (const std::string problem = ChooseUsers(); !problem.empty()) {
       return context_.Refuse(problem);
     }
-    PrintNotes();
+    if (args_.use != Use::kMove) {
+      PrintNotes();
+    }
     if (const std::string loss = DescribeLoss(*tenant);
-        !loss.empty() && !context_.dry_run &&
+        !loss.empty() && !is_dry_run() && args_.use == Use::kCommand &&
         !context_.Confirm(loss, args_.is_sure, /*script_needs_yes=*/true)) {
       return ExitCode::kFailed;
     }
     if (!SendBegin()) {
       return context_.Fail(error_);
     }
-    if (!context_.dry_run && !(WaitUntilImporting() && SendContent() && SendFinish())) {
+    if (!is_dry_run() && !(WaitUntilImporting() && SendContent() && SendFinish())) {
       const ExitCode code = context_.Fail(error_);
-      context_.err << Format(
-          "The import is incomplete, and tenant {} does not serve until one succeeds. Run the "
-          "command again.\n",
-          args_.name);
+      if (args_.use == Use::kCommand) {
+        context_.err << Format(
+            "The import is incomplete, and tenant {} does not serve until one succeeds. Run the "
+            "command again.\n",
+            args_.name);
+      }
       return code;
     }
-    PrintResult();
+    if (args_.use == Use::kCommand) {
+      PrintResult(tenant->is_frozen());
+    }
     return ExitCode::kOk;
   }
 
+  int64_t revision() const { return response_.revision(); }
+  int64_t total_bytes() const { return total_bytes_; }
+
  private:
+  using Use = TenantImportArgs::Use;
+
+  bool is_dry_run() const { return context_.dry_run || args_.use == Use::kTrial; }
   int64_t key_count() const { return static_cast<int64_t>(snapshot_.keys.size()); }
   int64_t lease_count() const { return static_cast<int64_t>(snapshot_.leases.size()); }
 
@@ -127,6 +129,7 @@ class TenantImporter {
     }
     recreates_ = true;
     v1::TenantInfo saved;
+    saved.set_is_frozen(source_.saved_settings().is_frozen());
     saved.mutable_limits()->set_max_bytes(
         std::max(source_.saved_settings().max_bytes(), total_bytes_));
     saved.mutable_limits()->set_max_leases(
@@ -178,13 +181,14 @@ class TenantImporter {
       context_.err << Format(
           "The import {} up to {} s, until the holders of the tenant's locks have noticed their "
           "loss. --lock-holders-stopped skips that wait.\n",
-          context_.dry_run ? "would wait" : "waits", response_.lock_wait_ms() / 1'000);
+          is_dry_run() ? "would wait" : "waits", response_.lock_wait_ms() / 1'000);
     }
   }
 
   // Returns the reason why the file does not fit the tenant, or an empty string.
   std::string FindObstacle(const v1::TenantInfo& tenant) const {
-    if (!args_.replaces && tenant.state() == v1::TENANT_STATE_SERVING &&
+    if (!args_.replaces && args_.use == Use::kCommand &&
+        tenant.state() == v1::TENANT_STATE_SERVING &&
         tenant.key_count() + tenant.lease_count() > 0) {
       return fmt::format(
           "tenant {} has {} and {}. {}", args_.name, TenantCountText(tenant.key_count(), "key"),
@@ -222,7 +226,9 @@ class TenantImporter {
       context_.err << Format("note: the import detaches {} from leases that no longer exist\n",
                              TenantCountText(orphan_count_, "key"));
     }
-    if (!snapshot_.users.empty() && !args_.with_users) {
+    if (!snapshot_.users.empty() && !args_.with_users && args_.use != Use::kCommand) {
+      context_.err << "note: etcd's users are not moved, because its authentication is off\n";
+    } else if (!snapshot_.users.empty() && !args_.with_users) {
       context_.err << Format(
           "note: the tenant keeps its own users, and these are not imported: {}. To keep their "
           "passwords and permissions, add --with-users. `kvorumctl tenant bind` would give a user "
@@ -263,8 +269,9 @@ class TenantImporter {
     }
     request_.set_file_stranger_access(source_.stranger_access());
     request_.set_allow_anonymous(args_.allows_anonymous);
-    const auto answer =
-        context_.client->ImportTenant(WithTenantOptions(context_, std::exchange(request_, {})));
+    v1::ImportTenantRequest request = WithTenantOptions(context_, std::exchange(request_, {}));
+    request.mutable_options()->set_validate_only(is_dry_run());
+    const auto answer = context_.client->ImportTenant(std::move(request));
     if (answer.ok()) {
       response_ = *answer;
     } else {
@@ -277,6 +284,7 @@ class TenantImporter {
     v1::ImportTenantRequest::Begin& begin = *request_.mutable_begin();
     begin.set_revision(snapshot_.revision);
     begin.set_replace(args_.replaces);
+    begin.set_requires_frozen(args_.use == Use::kMove);
     begin.set_lock_holders_stopped(args_.lock_holders_stopped);
     begin.mutable_size()->set_bytes(total_bytes_);
     begin.mutable_size()->set_key_count(key_count());
@@ -378,7 +386,7 @@ class TenantImporter {
     return Send();
   }
 
-  void PrintResult() const {
+  void PrintResult(bool is_frozen) const {
     if (context_.json()) {
       std::vector<std::string_view> users;
       for (const etcd_snapshot::User& user : snapshot_.users) {
@@ -414,6 +422,10 @@ class TenantImporter {
     if (!context_.dry_run) {
       context_.out << Format("The tenant continues at revision {}.\n", response_.revision());
     }
+    if (is_frozen) {
+      context_.out << Format("It is frozen until you run `kvorumctl tenant thaw {}`.\n",
+                             args_.name);
+    }
   }
 
   const CommandContext& context_;
@@ -448,10 +460,17 @@ ExitCode RunTenantImport(const CommandContext& context, const TenantImportArgs& 
       return context.Refuse("no key has the prefix " + ValueText(args.prefix));
     }
   }
-  return TenantImporter(context, args, source).Run();
+  return ImportTenantSource(context, args, source).code;
 }
 
 }  // namespace
+
+TenantImportResult ImportTenantSource(const CommandContext& context, const TenantImportArgs& args,
+                                      TenantSource& source) {
+  TenantImporter importer(context, args, source);
+  const ExitCode code = importer.Run();
+  return {code, importer.revision(), importer.total_bytes()};
+}
 
 void AddTenantImportCommand(CLI::App& app, CommandContext& context) {
   const auto args = std::make_shared<TenantImportArgs>();

@@ -112,6 +112,11 @@ std::string TenantSource::ParseSnapshot(const std::string& path, std::string_vie
   return "";
 }
 
+std::string TenantSource::TakeSnapshot(const std::string& name, std::string bytes) {
+  streamed_ = std::move(bytes);
+  return ParseSnapshot(name, streamed_);
+}
+
 void TenantSource::Take(int64_t revision, std::vector<v1::TenantContentRecord> content) {
   content_ = std::move(content);
   snapshot_.revision = revision;

@@ -25,12 +25,16 @@ class TenantSource {
 
   // Reads and verifies all of an etcd snapshot, or of a backup, from which it takes `tenant`. Both
   // can be in gzip. `path` is a file, a pipe, or "-" for standard input. Returns why it cannot be
-  // read, or an empty string. Call this or Take once.
+  // read, or an empty string. Call this or one of the next two once.
   std::string Load(const CommandContext& context, const std::string& path,
                    const std::string& tenant);
   // Takes content whose keys are in order.
   void Take(int64_t revision, std::vector<v1::TenantContentRecord> content);
+  // Verifies and takes the bytes of an etcd snapshot. Errors call it `name`.
+  std::string TakeSnapshot(const std::string& name, std::string bytes);
 
+  // Records that strangers had no access to the keys, although the file does not show that.
+  void MarkProtected() { stranger_access_ = v1::TENANT_STRANGER_ACCESS_NONE; }
   // Drops the keys without `prefix`, the leases that then have no key, and all users and roles.
   void KeepPrefix(std::string_view prefix);
 
