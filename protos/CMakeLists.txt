@@ -40,13 +40,13 @@ if(PROJECT_IS_TOP_LEVEL)
   kvorum_messages(kvorum_server_protos grpc/health/v1/health.proto grpc/reflection/v1alpha/reflection.proto)
   set_target_properties(kvorum_server_protos PROPERTIES UNITY_BUILD OFF)
   kvorum_services(kvorum_reflection kvorum_server_protos grpc/reflection/v1alpha/reflection.proto)
-  # The etcd listener needs only the messages. The stubs are for the benchmarks.
+  # The etcd listener needs only the messages. The stubs are for kvorumctl and the benchmarks.
   kvorum_messages(kvorum_etcd_proto etcd/auth.proto etcd/election.proto etcd/lock.proto etcd/mvcc.proto
                   etcd/rpc.proto)
   set_target_properties(kvorum_etcd_proto PROPERTIES UNITY_BUILD OFF)
   target_compile_options(kvorum_etcd_proto PRIVATE -g0)
   kvorum_services(kvorum_etcd_grpc kvorum_etcd_proto etcd/rpc.proto)
-  set_target_properties(kvorum_etcd_grpc PROPERTIES EXCLUDE_FROM_ALL TRUE)
+  target_compile_options(kvorum_etcd_grpc PRIVATE -g0)
 endif()
 
 # Nobody steps through generated code, and its debug information costs as much as its optimisation.

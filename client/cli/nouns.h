@@ -55,6 +55,8 @@ constexpr Noun kNouns[] = {
     {KVORUM_VERBS(AddTenantUndoCommand)},
     {KVORUM_VERBS(AddTenantImportCommand)},
     {KVORUM_VERBS(AddTenantExportCommand)},
+    {KVORUM_VERBS(AddTenantMoveCommand)},
+    {KVORUM_VERBS(AddTenantFreezeCommands)},
     {KVORUM_VERBS(AddConfigCommands), v1::THING_KIND_CONFIG},
     {KVORUM_VERBS(AddQuotaCommands), v1::THING_KIND_QUOTA},
     {KVORUM_VERBS(AddPolicyCommands), v1::THING_KIND_POLICY},

@@ -1,0 +1,559 @@
+// Replaces a running etcd with a tenant. The two never take writes at the same time, because the
+// tenant is frozen until the etcd is fenced, copied and stopped.
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/cli/json.h"
+#include "client/cli/stop_signals.h"
+#include "client/cli/tenant/access_options.h"
+#include "client/cli/tenant/calls.h"
+#include "client/cli/tenant/etcd_source.h"
+#include "client/cli/tenant/stop_command.h"
+#include "client/cli/tenant/tenant_freeze.h"
+#include "client/cli/tenant/tenant_import.h"
+#include "client/cli/tenant/text.h"
+#include "server/base/mutants.h"
+
+namespace kvorum::client::cli {
+namespace {
+
+using MoveClock = std::chrono::steady_clock;
+using MoveSeconds = std::chrono::duration<double>;
+
+struct TenantMoveArgs {
+  std::string name;
+  EtcdSourceOptions source;
+  std::string stop_command;
+  bool replaces = false;
+  bool is_sure = false;
+  bool allows_anonymous = false;
+  bool lock_holders_stopped = false;
+};
+
+// Returns the time from the fence to the operator's command. The rates of the import are cautious
+// ones for controllers on a local network.
+MoveSeconds EstimateMovePause(MoveSeconds download, int64_t bytes, int64_t items) {
+  constexpr double kBytesPerSecond = 20e6;
+  constexpr double kItemsPerSecond = 100e3;
+  constexpr MoveSeconds kCalls{0.5};
+  return download + kCalls +
+         MoveSeconds(static_cast<double>(bytes) / kBytesPerSecond +
+                     static_cast<double>(items) / kItemsPerSecond);
+}
+
+// Each step prints its own error, and returns the exit code.
+class TenantMover {
+ public:
+  TenantMover(const CommandContext& context, const TenantMoveArgs& args, EtcdSource& source)
+      : context_(context), args_(args), source_(source) {}
+
+  ExitCode Run() {
+    if (const ExitCode code = Check(); code != ExitCode::kOk) {
+      return code;
+    }
+    if (context_.dry_run) {
+      PrintResult();
+      return ExitCode::kOk;
+    }
+    if (!context_.Confirm(DescribeMove(), args_.is_sure, /*script_needs_yes=*/true)) {
+      return ExitCode::kFailed;
+    }
+    if (const ExitCode code = PrepareTenant(); code != ExitCode::kOk) {
+      context_.err << "The move has not changed etcd. Run the command again.\n";
+      return code;
+    }
+    const StopSignals stop;
+    if (const ExitCode code = FenceAndCopy(stop); code != ExitCode::kOk) {
+      GoBack();
+      return code;
+    }
+    return StopAndThaw();
+  }
+
+ private:
+  ExitCode Fail(const absl::Status& status) const {
+    const bool is_unreachable = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
+    return context_.Refuse(std::string(status.message()),
+                           is_unreachable ? ExitCode::kUnavailable : ExitCode::kFailed);
+  }
+
+  void Announce(int step, const std::string& text) const {
+    context_.err << Format("Step {} of 5: {}\n", step, text) << std::flush;
+  }
+
+  TenantImportArgs ImportArgs(TenantImportArgs::Use use, TenantSource& content) const {
+    return {.name = args_.name,
+            .use = use,
+            .with_users = content.snapshot().is_authentication_on,
+            .allows_anonymous = args_.allows_anonymous,
+            .lock_holders_stopped = args_.lock_holders_stopped};
+  }
+
+  absl::Status Download(std::chrono::milliseconds timeout, const StopSignals* stop,
+                        TenantSource& content) const {
+    absl::StatusOr<std::string> file =
+        source_.member().Download(timeout, [stop] { return stop != nullptr && stop->raised(); });
+    if (!file.ok()) {
+      return file.status();
+    }
+    const std::string problem =
+        content.TakeSnapshot("the snapshot of " + source_.member().address(), *std::move(file));
+    if (!problem.empty() || !content.snapshot().has_hash) {
+      return absl::DataLossError(problem.empty() ? "etcd's snapshot lacks its checksum" : problem);
+    }
+    // A file does not show that certificates protect its etcd.
+    bool is_open = is_source_open_;
+    KVORUM_MUTANT(MoveTrustsFileAccess, is_open = true);
+    if (!is_open) {
+      content.MarkProtected();
+    }
+    return absl::OkStatus();
+  }
+
+  bool has_used_content() const {
+    return tenant_.state() == v1::TENANT_STATE_SERVING && !tenant_.is_unused_import() &&
+           tenant_.key_count() + tenant_.lease_count() + tenant_.history_bytes() > 0;
+  }
+
+  // Step 1 changes nothing.
+  ExitCode Check() {
+    Announce(1, "checking etcd and the tenant");
+    if (const ExitCode code = CheckTenant(); code != ExitCode::kOk) {
+      return code;
+    }
+    if (const absl::Status status = CheckSource(); !status.ok()) {
+      const ExitCode code = Fail(status);
+      if (tenant_.is_unused_import()) {
+        context_.err << Format(
+            "Tenant {} holds the import of an earlier run. If that run has reached step 4:\n",
+            args_.name);
+        PrintBothWays();
+      }
+      return code;
+    }
+    TenantSource content;
+    const MoveClock::time_point start = MoveClock::now();
+    if (const absl::Status status = Download(std::chrono::hours(1), nullptr, content);
+        !status.ok()) {
+      return Fail(status);
+    }
+    download_time_ = MoveClock::now() - start;
+    TenantImportArgs trial = ImportArgs(TenantImportArgs::Use::kTrial, content);
+    trial.replaces = true;
+    const TenantImportResult result = ImportTenantSource(context_, trial, content);
+    if (result.code == ExitCode::kOk) {
+      Count(content.snapshot(), result);
+      pause_ =
+          EstimateMovePause(download_time_, bytes_ + tenant_.bytes(), key_count_ + lease_count_);
+      PrintNotes(content.snapshot());
+    } else if (!is_source_open_ && !trial.with_users && !args_.allows_anonymous &&
+               tenant_.stranger_access() != v1::TENANT_STRANGER_ACCESS_NONE) {
+      context_.err << Format(
+          "Certificates protect etcd. Protect the tenant in the same way, with `kvorumctl tenant "
+          "alter {} --client-ca FILE --require-certificate`.\n",
+          args_.name);
+    }
+    return result.code;
+  }
+
+  ExitCode CheckTenant() {
+    const auto tenant = FindTenant(context_, args_.name);
+    if (!tenant.ok()) {
+      return context_.Fail(tenant.error());
+    }
+    tenant_ = *tenant;
+    if (const auto trial =
+            SetTenantFrozen(context_, args_.name, {.frozen = true, .is_trial = true});
+        !trial.ok()) {
+      return context_.Fail(trial.error());
+    }
+    if (tenant_.is_held()) {
+      return context_.Refuse(Format("tenant {} could not serve yet, because the cluster was "
+                                    "restored. See `kvorumctl status`",
+                                    args_.name),
+                             ExitCode::kConflict);
+    }
+    // Its wait for the holders of locks could still be running, and would extend the pause.
+    if (tenant_.state() == v1::TENANT_STATE_CLEARING) {
+      return context_.Refuse(
+          Format("tenant {} is being emptied for an import. Wait until that has ended", args_.name),
+          ExitCode::kConflict);
+    }
+    if (has_used_content() && !args_.replaces) {
+      return context_.Refuse(
+          Format("tenant {} is in use, with {} and {}. If an earlier move has finished, there is "
+                 "nothing to do. Otherwise add --replace to delete them and their history",
+                 args_.name, TenantCountText(tenant_.key_count(), "key"),
+                 TenantCountText(tenant_.lease_count(), "lease")),
+          ExitCode::kConflict);
+    }
+    return ExitCode::kOk;
+  }
+
+  absl::Status CheckSource() {
+    if (absl::Status status = source_.Connect(); !status.ok()) {
+      return status;
+    }
+    const absl::StatusOr<EtcdConnection::Fences> fences =
+        source_.member().ListFences(context_.timeout);
+    if (!fences.ok()) {
+      return fences.status();
+    }
+    if (fences->has_other) {
+      return absl::FailedPreconditionError(
+          "etcd has raised the alarm CORRUPT itself, so its members can differ. Repair it first");
+    }
+    was_fenced_ = fences->has_ours;
+    is_source_open_ = source_.IsOpenToStrangers();
+    return absl::OkStatus();
+  }
+
+  void Count(const etcd_snapshot::Snapshot& snapshot, const TenantImportResult& result) {
+    key_count_ = std::ssize(snapshot.keys);
+    lease_count_ = std::ssize(snapshot.leases);
+    user_count_ = snapshot.is_authentication_on ? std::ssize(snapshot.users) : 0;
+    source_revision_ = snapshot.revision;
+    bytes_ = result.bytes;
+    revision_ = result.revision;
+  }
+
+  void PrintNotes(const etcd_snapshot::Snapshot& snapshot) const {
+    const auto note_if = [this](bool is_due, const std::string& text) {
+      context_.err << (is_due ? Format("note: {}\n", text) : "");
+    };
+    const v1::TenantPort& port = tenant_.port();
+    note_if(!source_.unreachable().empty(),
+            fmt::format("etcd does not answer at {}. Your command must stop those members too",
+                        fmt::join(source_.unreachable(), ", ")));
+    note_if(is_source_open_ && tenant_.stranger_access() != v1::TENANT_STRANGER_ACCESS_WRITE,
+            "etcd serves clients without a password or a certificate, but the tenant will refuse "
+            "their writes");
+    note_if(was_fenced_, "etcd is still fenced by an earlier run");
+    note_if(!args_.source.ca_file.empty() && port.server_certificate().empty(),
+            "the tenant has no --server-certificate, so etcd's clients must trust the controllers' "
+            "certificates under etcd's names");
+    note_if(!args_.source.certificate_file.empty() && port.client_ca().empty(),
+            "the tenant has no --client-ca, so it refuses client certificates of etcd's CA");
+    note_if(port.advertised_urls().empty(),
+            "the tenant has no --advertise, so clients that read the member list will use the "
+            "controllers' addresses");
+    context_.err << Format(
+        "etcd has {} ({}) and {}. Writes will fail for about {:.1f} s, plus the time of your "
+        "command.\n",
+        TenantCountText(key_count_, "key"), TenantSizeText(bytes_),
+        TenantCountText(lease_count_, "lease"), pause_.count());
+    const auto shortest =
+        std::ranges::min_element(snapshot.leases, {}, &etcd_snapshot::Lease::ttl_seconds);
+    if (shortest == snapshot.leases.end()) {
+      return;
+    }
+    const double spare = static_cast<double>(shortest->ttl_seconds) - pause_.count();
+    context_.err << (spare > 0
+                         ? Format("The shortest lease has {} s, so the pause outlasts it if your "
+                                  "command takes more than {:.1f} s.\n",
+                                  shortest->ttl_seconds, spare)
+                         : Format("Warning: the pause will outlast the shortest lease, which has "
+                                  "{} s. It does not expire, but its holder may give it up.\n",
+                                  shortest->ttl_seconds));
+  }
+
+  std::string DescribeMove() const {
+    std::string text = "this stops etcd permanently";
+    if (has_used_content()) {
+      text += fmt::format(", and permanently deletes {} and the history of tenant {}",
+                          TenantCountText(tenant_.key_count(), "key"), args_.name);
+    }
+    if (user_count_ > 0) {
+      text += fmt::format(". etcd's {} and its roles replace those of the tenant",
+                          TenantCountText(user_count_, "user"));
+    }
+    return text;
+  }
+
+  // Old content is deleted before the fence, because that waits for the holders of its locks.
+  ExitCode PrepareTenant() {
+    Announce(2, "freezing the tenant, and fencing etcd");
+    const auto frozen = SetTenantFrozen(context_, args_.name, {.frozen = true});
+    if (!frozen.ok()) {
+      return context_.Fail(frozen.error());
+    }
+    tenant_ = frozen->tenant();
+    if (!args_.replaces || !has_used_content()) {
+      return ExitCode::kOk;
+    }
+    TenantSource nothing;
+    TenantImportArgs emptying = ImportArgs(TenantImportArgs::Use::kMove, nothing);
+    emptying.replaces = true;
+    return ImportTenantSource(context_, emptying, nothing).code;
+  }
+
+  ExitCode FenceAndCopy(const StopSignals& stop) {
+    // The leader and the token can have changed while the operator was asked.
+    if (const absl::Status status = source_.Connect(); !status.ok()) {
+      return Fail(status);
+    }
+    context_.err << "If this command is killed, run it again. Before step 4, `etcdctl alarm "
+                    "disarm` lets etcd continue instead.\n"
+                 << std::flush;
+    fenced_at_ = MoveClock::now();
+    may_be_fenced_ = true;
+    bool fences = true;
+    KVORUM_MUTANT(MoveTrustsEarlierFence, fences = !tenant_.is_unused_import());
+    if (const absl::Status status =
+            fences ? source_.member().SetFence(true, context_.timeout) : absl::OkStatus();
+        !status.ok()) {
+      return Fail(status);
+    }
+    Announce(3, "copying the keys, leases and users");
+    const absl::StatusOr<int64_t> last = source_.member().ReadRevision(context_.timeout);
+    TenantSource content;
+    const auto limit =
+        context_.timeout + std::chrono::ceil<std::chrono::milliseconds>(4 * download_time_);
+    if (const absl::Status status = last.ok() ? Download(limit, &stop, content) : last.status();
+        !status.ok()) {
+      return Fail(status);
+    }
+    if (content.snapshot().revision != *last) {
+      return context_.Refuse(
+          Format("etcd's snapshot has revision {} instead of {}. Its alarm may have been lifted",
+                 content.snapshot().revision, *last),
+          ExitCode::kConflict);
+    }
+    const TenantImportResult result =
+        ImportTenantSource(context_, ImportArgs(TenantImportArgs::Use::kMove, content), content);
+    if (result.code != ExitCode::kOk) {
+      return result.code;
+    }
+    Count(content.snapshot(), result);
+    source_.StartWatching(source_revision_);
+    if (const absl::Status status = CheckFence(); !status.ok()) {
+      return Fail(status);
+    }
+    return stop.raised() ? context_.Refuse("the move was interrupted", ExitCode::kFailed)
+                         : ExitCode::kOk;
+  }
+
+  absl::Status CheckFence() const {
+    const auto fences = source_.member().ListFences(context_.timeout);
+    const absl::StatusOr<int64_t> revision =
+        fences.ok() ? source_.member().ReadRevision(context_.timeout) : fences.status();
+    if (!revision.ok()) {
+      return revision.status();
+    }
+    bool is_last = *revision == source_revision_;
+    KVORUM_MUTANT(MoveIgnoresLastRevision, is_last = true);
+    return fences->has_ours && is_last
+               ? absl::OkStatus()
+               : absl::AbortedError(
+                     "etcd's alarm was lifted during the copy, so the copy can lack writes");
+  }
+
+  // Repeats `attempt` until it returns true or the timeout has passed.
+  void Retry(const std::function<bool()>& attempt) const {
+    const MoveClock::time_point deadline = MoveClock::now() + context_.timeout;
+    while (!attempt() && MoveClock::now() < deadline) {
+      context_.endpoints->Pause(MoveClock::now() + std::chrono::milliseconds(50));
+    }
+  }
+
+  absl::Status LiftFence() const {
+    absl::Status status;
+    Retry([&] { return (status = source_.LiftFence()).ok(); });
+    return status;
+  }
+
+  void GoBack() {
+    source_.StopWatching();
+    // That run may have stopped members or moved addresses, so the operator must decide.
+    if (was_fenced_) {
+      context_.err << Format(
+          "Tenant {} stays frozen, and etcd keeps the alarm of the earlier run. Run the command "
+          "again, or lift the alarm with `etcdctl alarm disarm`.\n",
+          args_.name);
+    } else if (const absl::Status status = may_be_fenced_ ? LiftFence() : absl::OkStatus();
+               !status.ok()) {
+      context_.err << Format(
+          "etcd may still refuse writes, because its alarm could not be lifted: {}\nTenant {} "
+          "stays frozen. When etcd has a quorum, run the command again, or lift the alarm with "
+          "`etcdctl alarm disarm`.\n",
+          std::string(status.message()), args_.name);
+    } else {
+      context_.err << Format(
+          "etcd takes writes again, and tenant {} stays frozen. Run the command again.\n",
+          args_.name);
+    }
+  }
+
+  // Returns the addresses at which etcd answers for longer than the timeout. A member that shuts
+  // down gracefully can outlast the command that stops it.
+  std::vector<std::string> AwaitStop() const {
+    KVORUM_MUTANT(MoveTrustsStopCommand, return {});
+    std::vector<std::string> survivors;
+    Retry([&] { return (survivors = source_.FindSurvivors()).empty(); });
+    return survivors;
+  }
+
+  // From here on, clients may have been sent to the tenant, so no failure lifts the fence.
+  ExitCode StopAndThaw() {
+    Announce(4, "running your command");
+    std::string failure = RunStopCommand(args_.stop_command, context_.child_variables);
+    KVORUM_MUTANT(MoveIgnoresFailedStop, failure.clear());
+    const std::vector<std::string> survivors =
+        failure.empty() ? AwaitStop() : std::vector<std::string>();
+    if (source_.StopWatching()) {
+      const ExitCode code = context_.Refuse(
+          "etcd's alarm was lifted, and etcd has taken writes that the tenant lacks",
+          ExitCode::kConflict);
+      context_.err << Format(
+          "Do not thaw tenant {}. Start etcd, move the addresses back, and run the command "
+          "again.\n",
+          args_.name);
+      return code;
+    }
+    if (!failure.empty() || !survivors.empty()) {
+      const ExitCode code = context_.Refuse(
+          failure.empty() ? fmt::format("your command has succeeded, but etcd still answers at {}",
+                                        fmt::join(survivors, ", "))
+                          : "your command " + failure,
+          ExitCode::kFailed);
+      context_.err << Format("Tenant {} is frozen with all of etcd's keys, and etcd is fenced.\n",
+                             args_.name);
+      PrintBothWays();
+      return code;
+    }
+    Announce(5, "thawing the tenant");
+    const auto thawed =
+        SetTenantFrozen(context_, args_.name, {.frozen = false, .expected_revision = revision_});
+    if (!thawed.ok()) {
+      const ExitCode code = context_.Fail(thawed.error());
+      context_.err << Format(
+          "etcd is stopped. If `kvorumctl tenant describe {0}` shows that the tenant serves, the "
+          "move is complete. If it is frozen at revision {1}:\n",
+          args_.name, revision_);
+      PrintBothWays();
+      return code;
+    }
+    pause_ = MoveClock::now() - fenced_at_;
+    PrintResult();
+    return ExitCode::kOk;
+  }
+
+  void PrintBothWays() const {
+    context_.err << Format(
+        "  To finish, unless etcd's alarm was lifted meanwhile: stop every member of etcd "
+        "permanently, move the addresses, and run `kvorumctl tenant thaw {} --yes`.\n"
+        "  To go back: start etcd, move the addresses back, and run `etcdctl alarm disarm`. You "
+        "can then run this command again.\n",
+        args_.name);
+  }
+
+  void PrintResult() const {
+    if (context_.json()) {
+      context_.out << JsonLine(
+          {{"tenant", args_.name},
+           {"source_revision", std::to_string(source_revision_)},
+           {"revision", context_.dry_run ? Json() : Json(CountText(revision_))},
+           {"key_count", key_count_},
+           {"lease_count", lease_count_},
+           {"user_count", user_count_},
+           {"bytes", bytes_},
+           {"pause_ms", std::chrono::ceil<std::chrono::milliseconds>(pause_).count()}});
+      return;
+    }
+    context_.out << Format(
+        "{} {}, {} and {} into tenant {}\n", context_.dry_run ? "would move" : "moved",
+        TenantCountText(key_count_, "key"), TenantCountText(lease_count_, "lease"),
+        TenantCountText(user_count_, "user"), args_.name);
+    if (!context_.dry_run) {
+      context_.out << Format("The tenant serves at revision {}, {:.1f} s after the fence.\n",
+                             revision_, pause_.count());
+    }
+  }
+
+  const CommandContext& context_;
+  const TenantMoveArgs& args_;
+  EtcdSource& source_;
+  v1::TenantInfo tenant_;
+  bool is_source_open_ = false;  // to strangers
+  bool was_fenced_ = false;      // before this run
+  bool may_be_fenced_ = false;   // by this run
+  MoveSeconds download_time_{};
+  MoveSeconds pause_{};  // an estimate, until the move has finished
+  MoveClock::time_point fenced_at_;
+  // These describe the latest snapshot and its import.
+  int64_t key_count_ = 0;
+  int64_t lease_count_ = 0;
+  int64_t user_count_ = 0;
+  int64_t bytes_ = 0;
+  int64_t source_revision_ = 0;
+  int64_t revision_ = 0;
+};
+
+ExitCode RunTenantMove(const CommandContext& context, const TenantMoveArgs& args) {
+  if (const std::string fault = FindStopCommandFault(args.stop_command); !fault.empty()) {
+    return context.Refuse(fault);
+  }
+  const auto source = EtcdSource::Create(args.source, context.timeout);
+  if (!source.ok()) {
+    return context.Refuse(std::string(source.status().message()));
+  }
+  return TenantMover(context, args, **source).Run();
+}
+
+}  // namespace
+
+void AddTenantMoveCommand(CLI::App& app, CommandContext& context) {
+  const auto args = std::make_shared<TenantMoveArgs>();
+  CLI::App& command = *AddVerb(
+      *app.get_subcommand("tenant"), context, "move-in",
+      "Replace a running etcd with a tenant, while its clients keep running", RunTenantMove, args);
+  command.add_option("NAME", args->name, "Specify the tenant's name")->required();
+  command
+      .add_option("--from", args->source.endpoints,
+                  "Reach etcd's members at these addresses, separated by commas")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->type_name("HOST:PORT")
+      ->required();
+  command
+      .add_option("--stop-with", args->stop_command,
+                  "Run this shell command, which must stop every member of etcd permanently and "
+                  "move its addresses to the tenant's port")
+      ->type_name("COMMAND")
+      ->required();
+  const auto add_file = [&command](const std::string& name, std::string& path,
+                                   const std::string& help) {
+    return command.add_option(name, path, help)->type_name("FILE");
+  };
+  CLI::Option* ca = add_file("--from-ca", args->source.ca_file,
+                             "Use TLS for etcd, and trust the CAs in this file");
+  CLI::Option* certificate = add_file("--from-cert", args->source.certificate_file,
+                                      "Present this client certificate to etcd");
+  CLI::Option* key =
+      add_file("--from-key", args->source.key_file, "Read the key of --from-cert from this file");
+  certificate->needs(ca)->needs(key);
+  key->needs(certificate);
+  CLI::Option* user = command.add_option("--from-user", args->source.user,
+                                         "Log in to etcd as this user, who needs the role root");
+  add_file("--from-password-file", args->source.password_file,
+           "Read the password of --from-user from the first line of this file")
+      ->needs(user);
+  user->needs("--from-password-file");
+  command.add_flag("--replace", args->replaces, "Delete the tenant's keys and leases first");
+  command.add_flag("--lock-holders-stopped", args->lock_holders_stopped,
+                   "Confirm that no client holds a lock that --replace deletes");
+  command.add_flag("--yes", args->is_sure, "Confirm the move. A script must pass it");
+  AddAllowAnonymousFlag(command, args->allows_anonymous);
+  AddDryRunFlag(command, context);
+}
+
+}  // namespace kvorum::client::cli
