@@ -57,6 +57,9 @@ nav:
       - etcd/tenants.md
       - etcd/inspect.md
       - etcd/migration.md
+      - etcd/move-kubernetes.md
+      - etcd/move-patroni.md
+      - etcd/move-vault.md
       - etcd/subchart.md
       - etcd/programs.md
       - Differences: etcd/differences.md

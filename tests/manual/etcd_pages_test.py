@@ -71,17 +71,29 @@ def start_etcd(box: Sandbox, data_dir: str, peer: str) -> str:
     return address
 
 
+def move_to_other_cluster(box: Sandbox, terminal: Terminal, block: tuple[str, str],
+                          keys: list[dict[str, object]]) -> None:
+    own_port = free_port(box)
+    other, _ = start_dev_cluster(box, own_port)
+    other.paste(f"kvorumctl tenant create app --port {own_port}")
+    for name, shell in ("old", terminal), ("new", other):
+        shell.paste(f"export XDG_CONFIG_HOME={box.folder}; kvorumctl context set {name}"
+                    " --endpoints $KVORUM_ENDPOINTS")
+    terminal.paste(*block)
+    assert read_keys(f"127.0.0.1:{own_port}", "--user=app:secret") == keys
+
+
 def follow_runbooks() -> None:
-    check, move_in, save, restore, set_password = blocks_of(RUNBOOKS)
+    """The Go test TestProgramRunbooksOfMoves runs the first two blocks, and the pages of single programs."""
+    _, _, save, restore, set_password, to_other_cluster, move_in = blocks_of(RUNBOOKS)
     with Sandbox() as box:
         terminal, kvorum = start_dev_cluster(box, free_port(box))
         terminal.paste("kvorumctl tenant delete dev")
         source = start_etcd(box, "source", f"http://{box.free_address()}")
         peer = f"http://{box.free_address()}"
         terminal.paste(f"echo secret >app.password; echo other >root.password; ETCD={source}"
-                       f" NAME=one PEER={peer} MEMBERS=one={peer} DATA_DIR=restored")
+                       f" TENANT=app NAME=one PEER={peer} MEMBERS=one={peer} DATA_DIR=restored")
         etcdctl(source, "put", "color", "red")
-        terminal.paste(*check)
         etcdctl(source, "put", "color", "green")
         etcdctl(source, "put", "owner", "me", "--lease", etcdctl(source, "lease", "grant", "3600").split()[1])
         terminal.paste(*move_in)
@@ -91,6 +103,7 @@ def follow_runbooks() -> None:
         moved = read_keys(kvorum, "--user=app:secret")
         terminal.paste(*save)
         assert try_run(TOOLS / "etcdctl", "--endpoints", kvorum, "--user=app:secret", "put", "a", "b").returncode != 0
+        move_to_other_cluster(box, terminal, to_other_cluster, moved)
         terminal.paste(*restore)
         restored = start_etcd(box, "restored", peer)
         assert "user name is empty" in try_run(TOOLS / "etcdctl", "--endpoints", restored, "get", "color").stderr
