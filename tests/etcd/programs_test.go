@@ -98,7 +98,7 @@ func fetch(client *http.Client, request *http.Request) (string, error) {
 }
 
 func (d *deployment) addresses() string {
-	return strings.ReplaceAll(strings.Join(cluster.URLs(d.Members...), ","), "http://", "")
+	return strings.NewReplacer("http://", "", "https://", "").Replace(strings.Join(cluster.URLs(d.Members...), ","))
 }
 
 func portOf(address string) string { return address[strings.LastIndex(address, ":")+1:] }

@@ -65,10 +65,13 @@ def simulate(binary, name, flags, options):
 def test_directly(folder, name, test):
     binary, tests = test.split()
     command = [folder / binary, f"--gtest_filter={tests}"]
+    if binary == "etcd-tools":
+        subprocess.run([HERE.parent / "etcd/build.sh", folder], check=True)
+        command = [HERE.parent / "etcd/run.sh", folder, f"-test.run={tests}", "-all-faults"]
     if run(command, "")[0] != 0:
         sys.exit(f"{test} fails without a bug")
     code, output = run(command, name)
-    failed = re.search(r"\[  FAILED  \] (\S+) \(", output)
+    failed = re.search(r"(?:\[  FAILED  \]|--- FAIL:) (\S+) \(", output)
     return None if code == 0 else (failed.group(1) if failed else test, 1)
 
 

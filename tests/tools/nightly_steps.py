@@ -91,7 +91,7 @@ OLD = Build("previous-release", f"tests/tools/build_release.sh {PREVIOUS_RELEASE
 # The environment is named after its first package.
 ETCD_USERS = f"""{PHASES}
     programs=$PWD/build/kubernetes-server/bin
-    add_from_conda kubernetes-server coredns traefik vault seaweedfs postgresql python pip
+    add_from_conda kubernetes-server kubernetes-client coredns traefik vault seaweedfs postgresql python pip
     "$programs/pip" install --quiet 'patroni[etcd3,psycopg2-binary]' etcd3
     mvn -B -q -f tests/etcd/clients/pom.xml dependency:copy-dependencies -DoutputDirectory="$programs/jetcd"
     CGO_ENABLED=0 go -C tests/etcd/clients/vitess test -c -vet=off -buildvcs=false -trimpath -tags vitess \\
@@ -114,6 +114,8 @@ def etcd(name: str, programs: Programs, seed: str) -> list[Check]:
         go_check(f"{name}-3.7", programs, f"-test.run Differential {calls}"),
         go_check(f"{name}-3.6", programs,
                  f"-test.run 'Differential|EveryExport' {calls} -etcd-bin \"$PWD/{programs.bin}/etcd-3.6\"",
+                 f"tests/etcd/build_older.sh {programs.bin}"),
+        go_check(f"{name}-moves", programs, "-test.run TestMove -all-faults -test.parallel 2",
                  f"tests/etcd/build_older.sh {programs.bin}"),
         go_check(f"{name}-robustness", programs, "-test.run Robustness"),
         go_check(f"{name}-programs", programs, '-test.run Program -programs "$programs"', ETCD_USERS),

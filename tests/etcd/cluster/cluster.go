@@ -39,6 +39,11 @@ type Options struct {
 	TLS         bool   // for all connections; the users admin, alice and bob get certificates
 	Links       bool   // routes the traffic between members through relays, for CutOff
 	Snapshot    string // a file that etcd starts from
+
+	// These apply only to etcd.
+	EtcdProgram         string   // replaces the one in EtcdPrograms
+	Addresses           []string // of the members' APIs, instead of free ones
+	RequireCertificates bool     // of clients; it needs TLS
 }
 
 // Cluster is a set of running members.
@@ -83,6 +88,9 @@ func Start(t TB, options Options) *Cluster {
 	for id := 1; id <= c.Size; id++ {
 		m := &Member{ID: id, Address: FreeAddress(t), cluster: c, native: FreeAddress(t), web: FreeAddress(t), peer: FreeAddress(t)}
 		m.advertisedPeer, m.PortOffset = m.peer, (id-1)*tenantPorts
+		if c.Addresses != nil {
+			m.Address = c.Addresses[id-1]
+		}
 		if c.Links {
 			m.advertisedPeer = c.links.relayTo(t, m)
 		}
@@ -167,13 +175,18 @@ func (c *Cluster) Restore(backup string) {
 	c.AwaitHealthy()
 }
 
-// CtlCommand returns a kvorumctl command for this cluster.
-func (c *Cluster) CtlCommand(args ...string) *exec.Cmd {
+// Endpoints returns the value of kvorumctl's flag --endpoints.
+func (c *Cluster) Endpoints() string {
 	var endpoints []string
 	for _, m := range c.Members {
 		endpoints = append(endpoints, m.native)
 	}
-	common := []string{"--endpoints", strings.Join(endpoints, ","), "--timeout=60s"}
+	return strings.Join(endpoints, ",")
+}
+
+// CtlCommand returns a kvorumctl command for this cluster.
+func (c *Cluster) CtlCommand(args ...string) *exec.Cmd {
+	common := []string{"--endpoints", c.Endpoints(), "--timeout=60s"}
 	if c.TLS {
 		common = append(common, "--tls-directory", c.Certificates("admin"))
 	}
@@ -207,9 +220,13 @@ func (c *Cluster) File(name, content string) string {
 // AwaitHealthy waits for a linearizable read on each running member, which has then applied all earlier writes.
 func (c *Cluster) AwaitHealthy() {
 	c.t.Helper()
+	user := ""
+	if c.RequireCertificates {
+		user = "admin"
+	}
 	for _, m := range c.Members {
 		if !m.stopped {
-			m.await("is healthy", func() error { return get(c.TLSConfig(""), m.URL()+"/health") })
+			m.await("is healthy", func() error { return get(c.TLSConfig(user), m.URL()+"/health") })
 		}
 	}
 }

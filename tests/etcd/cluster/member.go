@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -29,6 +30,9 @@ func (m *Member) OwnAPIAddress() string {
 	return m.native
 }
 
+// PeerURL returns the URL at which the other members reach a member of etcd.
+func (m *Member) PeerURL() string { return m.cluster.url(m.advertisedPeer) }
+
 // DataDir returns the member's data directory.
 func (m *Member) DataDir() string { return filepath.Join(m.cluster.Dir, fmt.Sprint("data-", m.ID)) }
 
@@ -54,6 +58,9 @@ func (m *Member) etcdFlags() []string {
 	if dir := m.certificates(); m.cluster.TLS {
 		flags = append(flags, "--cert-file", dir+"/tls.crt", "--key-file", dir+"/tls.key", "--peer-cert-file", dir+"/tls.crt",
 			"--peer-key-file", dir+"/tls.key", "--peer-trusted-ca-file", dir+"/ca.crt")
+		if m.cluster.RequireCertificates {
+			flags = append(flags, "--client-cert-auth", "--trusted-ca-file", dir+"/ca.crt")
+		}
 	}
 	return flags
 }
@@ -82,7 +89,7 @@ func (m *Member) Launch() {
 		name, dir, flags = "etcd", EtcdPrograms, m.etcdFlags()
 	}
 	log := filepath.Join(c.Dir, fmt.Sprintf("%s-%d.log", name, m.ID))
-	command := Command(filepath.Join(dir, name), append(flags, c.Flags...)...)
+	command := Command(cmp.Or(c.EtcdProgram, filepath.Join(dir, name)), append(flags, c.Flags...)...)
 	command.Env = append(command.Env, c.Environment...)
 	c.links.Lock()
 	defer c.links.Unlock()

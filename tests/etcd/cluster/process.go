@@ -63,7 +63,7 @@ func Command(program string, args ...string) *exec.Cmd {
 	command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	foreign := regexp.MustCompile(`^(KVORUM|ETCD|KUBE|PATRONI|PG|(?i:https?_proxy))`)
 	for _, variable := range os.Environ() {
-		if !foreign.MatchString(variable) {
+		if !foreign.MatchString(variable) || strings.HasPrefix(variable, "KVORUM_MUTANT=") {
 			command.Env = append(command.Env, variable)
 		}
 	}
