@@ -115,6 +115,13 @@ absl::Status CheckPortCanBeServed(const CommandPolicy& policy, const v1::TenantR
         "the etcd listener has no TLS, so no client could connect to a port with a server "
         "certificate or with required certificates; give the controllers a tls-directory first");
   }
+  const auto is_plaintext = [](const std::string& url) { return url.starts_with("http://"); };
+  if (!policy.is_etcd_plaintext && AdvertisedUrlsText(after) != AdvertisedUrlsText(before) &&
+      std::ranges::any_of(after.advertised_urls(), is_plaintext)) {
+    return InvalidRequest(
+        "the leader serves no plaintext on etcd-listener, so clients of an http:// URL could not "
+        "connect; use https://, or set etcd-tls-directory to off");
+  }
   if (sets_certificate && !policy.has_etcd_certificates) {
     return InvalidRequest(
         "the controllers have no directory for the certificates of ports; set "

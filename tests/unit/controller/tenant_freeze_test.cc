@@ -197,7 +197,7 @@ TEST_F(TenantFreezeTest, NeedsLevelThirteen) {
   ASSERT_EQ(level(), kMinMetadataLevel);
   EXPECT_THAT(SetFrozen(true).ToString(), ::testing::HasSubstr("metadata.version"));
   v1::AlterTenantRequest urls = Alteration();
-  urls.mutable_port()->set_advertised_urls("http://etcd:2379");
+  urls.mutable_port()->set_advertised_urls("https://etcd:2379");
   EXPECT_THAT(Run(urls).ToString(), ::testing::HasSubstr("metadata.version"));
 }
 
