@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -29,6 +30,9 @@ namespace {
 using MoveClock = std::chrono::steady_clock;
 using MoveSeconds = std::chrono::duration<double>;
 
+constexpr std::string_view kEtcdUnchangedText =
+    "The move has not changed etcd. Run the command again.\n";
+
 struct TenantMoveArgs {
   std::string name;
   EtcdSourceOptions source;
@@ -40,15 +44,21 @@ struct TenantMoveArgs {
 };
 
 // Returns the time from the fence to the operator's command. The rates of the import are cautious
-// ones for controllers on a local network.
-MoveSeconds EstimateMovePause(MoveSeconds download, int64_t bytes, int64_t items) {
+// ones for a local network, and a slow download shows that the network or the machines are slower.
+MoveSeconds EstimateMovePause(MoveSeconds download, int64_t file_bytes, int64_t bytes,
+                              int64_t items) {
   constexpr double kBytesPerSecond = 20e6;
   constexpr double kItemsPerSecond = 100e3;
+  constexpr double kDownloadsPerImport = 3;
   constexpr MoveSeconds kCalls{0.5};
-  return download + kCalls +
-         MoveSeconds(static_cast<double>(bytes) / kBytesPerSecond +
-                     static_cast<double>(items) / kItemsPerSecond);
+  const MoveSeconds by_rates(static_cast<double>(bytes) / kBytesPerSecond +
+                             static_cast<double>(items) / kItemsPerSecond);
+  const double live_share =
+      std::min(static_cast<double>(bytes) / static_cast<double>(file_bytes), 1.0);
+  return kCalls + download + std::max(by_rates, kDownloadsPerImport * live_share * download);
 }
+
+absl::Status MoveInterrupted() { return absl::CancelledError("the move was interrupted"); }
 
 // Each step prints its own error, and returns the exit code.
 class TenantMover {
@@ -68,7 +78,7 @@ class TenantMover {
       return ExitCode::kFailed;
     }
     if (const ExitCode code = PrepareTenant(); code != ExitCode::kOk) {
-      context_.err << "The move has not changed etcd. Run the command again.\n";
+      context_.err << kEtcdUnchangedText;
       return code;
     }
     const StopSignals stop;
@@ -99,12 +109,13 @@ class TenantMover {
   }
 
   absl::Status Download(std::chrono::milliseconds timeout, const StopSignals* stop,
-                        TenantSource& content) const {
+                        TenantSource& content) {
     absl::StatusOr<std::string> file =
         source_.member().Download(timeout, [stop] { return stop != nullptr && stop->raised(); });
     if (!file.ok()) {
-      return file.status();
+      return stop != nullptr && stop->raised() ? MoveInterrupted() : file.status();
     }
+    file_bytes_ = std::ssize(*file);
     const std::string problem =
         content.TakeSnapshot("the snapshot of " + source_.member().address(), *std::move(file));
     if (!problem.empty() || !content.snapshot().has_hash) {
@@ -152,8 +163,8 @@ class TenantMover {
     const TenantImportResult result = ImportTenantSource(context_, trial, content);
     if (result.code == ExitCode::kOk) {
       Count(content.snapshot(), result);
-      pause_ =
-          EstimateMovePause(download_time_, bytes_ + tenant_.bytes(), key_count_ + lease_count_);
+      pause_ = EstimateMovePause(download_time_, file_bytes_, bytes_ + tenant_.bytes(),
+                                 key_count_ + lease_count_);
       PrintNotes(content.snapshot());
     } else if (!is_source_open_ && !trial.with_users && !args_.allows_anonymous &&
                tenant_.stranger_access() != v1::TENANT_STRANGER_ACCESS_NONE) {
@@ -163,6 +174,16 @@ class TenantMover {
           args_.name);
     }
     return result.code;
+  }
+
+  bool LacksCertificate() const {
+    using Problem = v1::DataPlaneStatus::TenantProblem;
+    const auto quorum = context_.client->DescribeQuorumOfLeader();
+    return quorum.ok() &&
+           std::ranges::any_of(quorum->data_plane().tenant_problems(), [&](const Problem& problem) {
+             return problem.name() == args_.name &&
+                    problem.cause() == Problem::CAUSE_SERVER_CERTIFICATE && problem.seconds() == 0;
+           });
   }
 
   ExitCode CheckTenant() {
@@ -179,6 +200,12 @@ class TenantMover {
     if (tenant_.is_held()) {
       return context_.Refuse(Format("tenant {} could not serve yet, because the cluster was "
                                     "restored. See `kvorumctl status`",
+                                    args_.name),
+                             ExitCode::kConflict);
+    }
+    if (LacksCertificate()) {
+      return context_.Refuse(Format("the server certificate of tenant {} is missing or has "
+                                    "expired. See `kvorumctl status`",
                                     args_.name),
                              ExitCode::kConflict);
     }
@@ -237,6 +264,11 @@ class TenantMover {
     note_if(is_source_open_ && tenant_.stranger_access() != v1::TENANT_STRANGER_ACCESS_WRITE,
             "etcd serves clients without a password or a certificate, but the tenant will refuse "
             "their writes");
+    note_if(!is_source_open_ && !snapshot.is_authentication_on &&
+                !std::ranges::contains(tenant_.bindings(), "User:ANONYMOUS",
+                                       &v1::TenantInfo::Binding::principal),
+            "etcd serves every certificate of its CA, but the tenant will serve only its bound "
+            "principals");
     note_if(was_fenced_, "etcd is still fenced by an earlier run");
     note_if(!args_.source.ca_file.empty() && port.server_certificate().empty(),
             "the tenant has no --server-certificate, so etcd's clients must trust the controllers' "
@@ -338,8 +370,7 @@ class TenantMover {
     if (const absl::Status status = CheckFence(); !status.ok()) {
       return Fail(status);
     }
-    return stop.raised() ? context_.Refuse("the move was interrupted", ExitCode::kFailed)
-                         : ExitCode::kOk;
+    return stop.raised() ? Fail(MoveInterrupted()) : ExitCode::kOk;
   }
 
   absl::Status CheckFence() const {
@@ -379,8 +410,9 @@ class TenantMover {
           "Tenant {} stays frozen, and etcd keeps the alarm of the earlier run. Run the command "
           "again, or lift the alarm with `etcdctl alarm disarm`.\n",
           args_.name);
-    } else if (const absl::Status status = may_be_fenced_ ? LiftFence() : absl::OkStatus();
-               !status.ok()) {
+    } else if (!may_be_fenced_) {
+      context_.err << kEtcdUnchangedText;
+    } else if (const absl::Status status = LiftFence(); !status.ok()) {
       context_.err << Format(
           "etcd may still refuse writes, because its alarm could not be lifted: {}\nTenant {} "
           "stays frozen. When etcd has a quorum, run the command again, or lift the alarm with "
@@ -493,6 +525,7 @@ class TenantMover {
   int64_t key_count_ = 0;
   int64_t lease_count_ = 0;
   int64_t user_count_ = 0;
+  int64_t file_bytes_ = 0;
   int64_t bytes_ = 0;
   int64_t source_revision_ = 0;
   int64_t revision_ = 0;
