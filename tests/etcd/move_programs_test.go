@@ -2,6 +2,7 @@ package etcd_test
 
 import (
 	"encoding/json"
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,6 +15,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"kvorum.invalid/kvorum.git/tests/etcd/cluster"
 )
+
+var moveMegabytes = flag.Int("move-megabytes", 50, "the size of the etcd that Kubernetes moves")
 
 // blocksOf returns the `sh` blocks of a page in docs/etcd.
 func blocksOf(t *testing.T, page string) (blocks []string) {
@@ -31,6 +34,7 @@ type runbook struct {
 	variables []string
 	general   []string // the blocks of migration.md
 	own       []string
+	delay     time.Duration // of stop-etcd.sh, so that the program runs into the fence
 }
 
 func startRunbook(t *testing.T, c *cluster.Cluster, certificates, tenant string, options cluster.Options) *runbook {
@@ -44,7 +48,7 @@ func startRunbook(t *testing.T, c *cluster.Cluster, certificates, tenant string,
 		cluster.Must(t, os.Symlink(target, filepath.Join(m.etcd.Dir, name)))
 	}
 	m.etcd.File("root.password", passwordOf("root"))
-	ssh := "#!/bin/sh\ncurl --silent " + m.stopURL + "/$(echo ${1#etcd-} | tr abc 123)\n"
+	ssh := "#!/bin/sh\n[ $1 != etcd-a ] || sleep $DELAY\ncurl --silent " + m.stopURL + "/$(echo ${1#etcd-} | tr abc 123)\n"
 	cluster.Must(t, os.Chmod(m.etcd.File("ssh", ssh), 0o755))
 	r.variables = []string{"ETCD=" + m.urls(), "CONTROLLER=" + c.MembersOf(tenant)[0].Address, "TENANT=" + tenant,
 		"CERTIFICATES=" + certificates, "KVORUM_ENDPOINTS=" + c.Endpoints(), "KVORUM_TLS_DIRECTORY=" + c.Certificates("admin"),
@@ -87,10 +91,10 @@ func (r *runbook) follow(client *clientv3.Client, work func(round int)) {
 	r.paste(create)
 	work(1)
 	requireHeld, writes := holdLease(t, client, "/test/lock", 15), startLedger(t, client, "/test/in/")
-	r.paste(moveIn)
+	r.paste(moveIn, fmt.Sprint("DELAY=", r.delay.Seconds()))
 	pause := writes.verify(1)
-	t.Logf("writes failed for %v on the way in", pause.Round(10*time.Millisecond))
-	if pause >= 5*time.Second {
+	t.Logf("writes failed for %v on the way in, with a delay of %v", pause.Round(10*time.Millisecond), r.delay)
+	if pause-r.delay >= 5*time.Second {
 		t.Error("writes failed for 5 s or more")
 	}
 	work(2)
@@ -137,7 +141,7 @@ func TestProgramRunbooksOfMoves(t *testing.T) {
 func moveKubernetes(r *runbook) {
 	d, t := r.programs, r.t
 	client := d.Client(clientv3.Config{TLS: d.TLSConfig("alice")})
-	fillMegabytes(t, client, "/filler/", 50)
+	fillMegabytes(t, client, "/filler/", *moveMegabytes)
 	k := d.startAPIServer(d.Members, d.Certificates("alice"))
 	config := d.File("kubeconfig", fmt.Sprintf(kubeconfig, k.url, d.Certificates("ca.crt")))
 	r.variables = append(r.variables, "KUBECONFIG="+config, "KUBECACHEDIR="+d.Dir)
@@ -149,7 +153,7 @@ func moveKubernetes(r *runbook) {
 		var paths []string
 		for i := 0; ; i++ {
 			path := fmt.Sprint("/api/v1/namespaces/default/configmaps/load-", i)
-			if failure(k.call("PATCH", path+"?fieldManager=test", `{"apiVersion": "v1", "kind": "ConfigMap"}`)) == nil {
+			if failure(k.call("PATCH", path+"?fieldManager=test", fmt.Sprintf(`{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "load-%d"}}`, i))) == nil {
 				paths = append(paths, path)
 			}
 			select {
@@ -175,6 +179,7 @@ func moveKubernetes(r *runbook) {
 
 func movePatroni(r *runbook) {
 	d, t := r.programs, r.t
+	r.delay = 3 * time.Second
 	client := r.enableUsers()
 	login := fmt.Sprintf(", protocol: https, cacert: %s, username: patroni, password: %s", d.Certificates("ca.crt"), passwordOf("patroni"))
 	first, primary := d.startPatroni("patroni", login)
@@ -199,6 +204,7 @@ func movePatroni(r *runbook) {
 
 func moveVault(r *runbook) {
 	d, t := r.programs, r.t
+	r.delay = 3 * time.Second
 	client := r.enableUsers()
 	login := fmt.Sprintf("username = \"vault\"\npassword = %q\ntls_ca_file = %q", passwordOf("vault"), d.Certificates("ca.crt"))
 	active, standby := d.startVault("first", login), d.startVault("second", login)

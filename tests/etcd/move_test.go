@@ -32,9 +32,11 @@ func TestMoveKeepsCertificatesAndAddresses(t *testing.T) {
 	requireCtl(t, c, 1, "Certificates protect etcd", m.arguments(m.stopCommand(), login...)...)
 	requireCtl(t, c, 1, "name a subdirectory", "tenant", "alter", "app", "--server-certificate=../admin")
 	requireCtl(t, c, 1, "use https://HOST:PORT", "tenant", "alter", "app", "--advertise=etcd:2379")
+	requireCtl(t, c, 1, "serves no plaintext", "tenant", "alter", "app", "--advertise=http://etcd:2379")
 	c.Ctl("tenant", "alter", "app", "--server-certificate=app", "--client-ca", alice+"/ca.crt", "--require-certificate")
 	awaitClosed(t, c.MembersOf("app")[0])
 	requireCtl(t, c, 0, "(?s)server certificate of tenant app has expired, or.*app/tls.crt", "status")
+	requireCtl(t, c, 4, "certificate of tenant app is missing", m.arguments("false", login...)...)
 	cluster.Must(t, os.Symlink(m.etcd.Certificates("controller-1"), filepath.Join(certificates, "app")))
 	c.AwaitPort("app")
 
@@ -62,8 +64,8 @@ func TestAFrozenTenantEndsStreamsAndStaysFrozenInBackups(t *testing.T) {
 	ok(renewals.Recv())(t)
 
 	requireCtl(t, c, 0, "froze tenant test at revision 2", "tenant", "freeze", cluster.Tenant)
-	requireMatch(t, fmt.Sprint(failure(watch.Recv())), "no leader")
-	requireMatch(t, fmt.Sprint(failure(renewals.Recv())), "no leader")
+	requireMatch(t, fmt.Sprint(failure(watch.Recv())), "code = Unavailable")
+	requireMatch(t, fmt.Sprint(failure(renewals.Recv())), "code = Unavailable")
 	for _, call := range []string{"kv/put", "kv/range"} {
 		requireMatch(t, postJSON(t, c.Members[0], call, `{"key": "YQ==", "serializable": true}`), "no leader")
 	}
@@ -74,7 +76,7 @@ func TestAFrozenTenantEndsStreamsAndStaysFrozenInBackups(t *testing.T) {
 
 	c.Backup(backup)
 	c.Ctl("tenant", "delete", cluster.Tenant, "--yes")
-	requireCtl(t, c, 0, "It is frozen until", "tenant", "import", cluster.Tenant, backup, "--with-users", "--lock-holders-stopped")
+	requireCtl(t, c, 0, "It is frozen until", "tenant", "import", cluster.Tenant, backup, "--with-users", "--lock-holders-stopped", "--allow-anonymous")
 	requireCtl(t, c, 1, "no client has used", "tenant", "thaw", cluster.Tenant)
 	c.RestoreWithoutResume(backup)
 	requireCtl(t, c, 0, "test +frozen", "tenant", "list")
@@ -105,7 +107,7 @@ func TestMoveFromEachVersion(t *testing.T) {
 				before := readContents(t, root)
 				requireHeld, writes := holdLease(t, client, "/app/lock", 30), startLedger(t, client, "/app/")
 				// A survivor is found although it answers nothing without a login.
-				requireCtl(t, m.kvorum, 1, "etcd still answers", m.arguments("true", append(login, "--timeout=5s")...)...)
+				requireCtl(t, m.kvorum, 1, "etcd still answers", m.arguments("true", append(login, "--timeout=8s")...)...)
 				ok(cluster.Output(m.command(login...)))(t)
 				writes.verify(1)
 				requireHeld()

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -186,7 +187,10 @@ func (c *Cluster) Endpoints() string {
 
 // CtlCommand returns a kvorumctl command for this cluster.
 func (c *Cluster) CtlCommand(args ...string) *exec.Cmd {
-	common := []string{"--endpoints", c.Endpoints(), "--timeout=60s"}
+	common := []string{"--endpoints", c.Endpoints()}
+	if !slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--timeout=") }) {
+		common = append(common, "--timeout=60s")
+	}
 	if c.TLS {
 		common = append(common, "--tls-directory", c.Certificates("admin"))
 	}
