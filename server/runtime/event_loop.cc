@@ -147,12 +147,12 @@ void EventLoop::RunUrgent(Now now) {
   urgent_.clear();
 }
 
-FairQueue& EventLoop::QueueOf(Lane lane) {
+LaneQueue& EventLoop::QueueOf(Lane lane) {
   return lane == Lane::kControl ? control_ : lane == Lane::kBroker ? broker_ : client_;
 }
 
 void EventLoop::RunLane(Lane lane, Now now) {
-  FairQueue& queue = QueueOf(lane);
+  LaneQueue& queue = QueueOf(lane);
   if (queue.size() == 0) {
     return;
   }

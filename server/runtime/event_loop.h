@@ -9,7 +9,7 @@
 
 #include "server/base/heartbeat.h"
 #include "server/base/time.h"
-#include "server/runtime/fair_queue.h"
+#include "server/runtime/lane_queue.h"
 #include "server/runtime/mailbox.h"
 
 namespace kvorum {
@@ -108,7 +108,7 @@ class EventLoop {
   void EndTurn(Now now);
   void RunUrgent(Now now);
   void RunLane(Lane lane, Now now);
-  FairQueue& QueueOf(Lane lane);
+  LaneQueue& QueueOf(Lane lane);
   size_t queued_tasks() const { return control_.size() + broker_.size() + client_.size(); }
 
   const std::string name_;
@@ -123,9 +123,9 @@ class EventLoop {
   // Loop thread only.
   std::vector<Task> urgent_;
   std::vector<OwnedTask> arrived_;
-  FairQueue control_{/*pauses=*/false};
-  FairQueue broker_{/*pauses=*/false};
-  FairQueue client_{/*pauses=*/true};
+  LaneQueue control_{/*pauses=*/false};
+  LaneQueue broker_{/*pauses=*/false};
+  LaneQueue client_{/*pauses=*/true};
 };
 
 }  // namespace kvorum

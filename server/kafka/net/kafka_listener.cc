@@ -30,7 +30,7 @@
 #include "server/net/listening_sockets.h"
 #include "server/net/tcp_probes.h"
 #include "server/runtime/clock.h"
-#include "server/runtime/fair_queue.h"
+#include "server/runtime/lane_queue.h"
 #include "server/security/certificate_owner.h"
 #include "server/security/secure_bytes.h"
 
@@ -442,7 +442,7 @@ class KafkaListener::Loop final : private Host, private LoginHost, private Fenci
   asio::steady_timer upkeep_timer_{io_};
   asio::steady_timer pulse_timer_{io_};
   asio::steady_timer large_timer_{io_};
-  FairQueue large_requests_{/*pauses=*/true};
+  LaneQueue large_requests_{/*pauses=*/true};
   WorkerPool encoder_{"kv-kafka-encode", 2};  // one snapshot and one range of the log at a time
   WorkerPool hasher_{"kv-kafka-hash", 1};
   PortDialer dialer_;

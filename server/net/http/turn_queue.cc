@@ -12,7 +12,7 @@ namespace {
 constexpr Duration kMaxChargeOfShortStep = TurnQueue::kMaxTimePerPhase / 2;
 
 // Runs the steps in `queue` up to the time limit, and returns the time that they took.
-Duration RunPhase(FairQueue& queue, Duration max_charge) {
+Duration RunPhase(LaneQueue& queue, Duration max_charge) {
   if (queue.size() == 0) {
     return Duration::zero();
   }
@@ -30,7 +30,7 @@ Duration RunPhase(FairQueue& queue, Duration max_charge) {
 
 void TurnQueue::AddRead(uint64_t owner, Input last_input, Task read) {
   const uint64_t group = 2 * owner + (last_input == Input::kNone ? 1 : 0);
-  FairQueue& reads = last_input == Input::kBulky ? bulky_reads_ : small_reads_;
+  LaneQueue& reads = last_input == Input::kBulky ? bulky_reads_ : small_reads_;
   reads.Push(TimePoint(), group, std::move(read));  // only pauses depend on the time
 }
 

@@ -6,7 +6,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "server/base/time.h"
-#include "server/runtime/fair_queue.h"
+#include "server/runtime/lane_queue.h"
 
 namespace kvorum::http {
 
@@ -39,9 +39,9 @@ class TurnQueue {
   void RunTasks();
   void RunReads();
 
-  FairQueue small_reads_{/*pauses=*/false};  // including the first reads
-  FairQueue bulky_reads_{/*pauses=*/false};
-  FairQueue writes_{/*pauses=*/false};
+  LaneQueue small_reads_{/*pauses=*/false};  // including the first reads
+  LaneQueue bulky_reads_{/*pauses=*/false};
+  LaneQueue writes_{/*pauses=*/false};
   Duration small_credit_{};  // for which a backlog of small reads still precedes the bulky ones
   std::vector<absl::AnyInvocable<void()>> tasks_;
   std::vector<absl::AnyInvocable<void()>> running_tasks_;

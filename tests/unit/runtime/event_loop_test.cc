@@ -213,7 +213,7 @@ TEST(EventLoopTest, APausedOwnerDoesNotOvertakeItselfInACallersTurn) {
   loop.TryPost(
       Lane::kClient,
       [&](Now now) {
-        while (ReadSteadyTime() < now.now + 20 * FairQueue::kExpensiveTask) {
+        while (ReadSteadyTime() < now.now + 20 * LaneQueue::kExpensiveTask) {
         }
         paused.set_value();
       },

@@ -15,7 +15,7 @@ namespace kvorum {
 // Orders the tasks of one lane so that owners get equal time on the loop, however many tasks each
 // has queued (start-time fair queueing). The tasks of one owner keep their order. Owned by an
 // EventLoop; loop thread only.
-class FairQueue {
+class LaneQueue {
  public:
   // A lane is contended for this long after tasks of two different owners have arrived.
   static constexpr Duration kContentionTime = std::chrono::seconds(1);
@@ -25,7 +25,7 @@ class FairQueue {
   // With `pauses`, an owner that has a backlog in a contended lane waits for twice the duration of
   // each expensive task. A write takes several turns, and would otherwise wait for one such task in
   // each of them.
-  explicit FairQueue(bool pauses) : pauses_(pauses) {}
+  explicit LaneQueue(bool pauses) : pauses_(pauses) {}
 
   void Push(TimePoint now, uint64_t owner, Task task);
   // Returns the next task, or null if none is ready. Charge must follow every task.

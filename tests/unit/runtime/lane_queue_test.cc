@@ -1,4 +1,4 @@
-#include "server/runtime/fair_queue.h"
+#include "server/runtime/lane_queue.h"
 
 #include <gtest/gtest.h>
 
@@ -12,7 +12,7 @@ using std::chrono::microseconds;
 using std::chrono::milliseconds;
 
 // Runs tasks in virtual time. Each task appends its owner's letter to `ran_`.
-class FairQueueTest : public ::testing::Test {
+class LaneQueueTest : public ::testing::Test {
  protected:
   void Push(char owner, int count, Duration cost) {
     for (int i = 0; i < count; ++i) {
@@ -35,19 +35,19 @@ class FairQueueTest : public ::testing::Test {
     }
   }
 
-  FairQueue queue_{/*pauses=*/true};
+  LaneQueue queue_{/*pauses=*/true};
   TimePoint now_;
   std::string ran_;
 };
 
-TEST_F(FairQueueTest, OwnersGetEqualTimeAndNotEqualCounts) {
+TEST_F(LaneQueueTest, OwnersGetEqualTimeAndNotEqualCounts) {
   Push('a', 100, microseconds(500));
   Push('b', 1'000, microseconds(5));
   Run(505);
   EXPECT_EQ(std::count(ran_.begin(), ran_.end(), 'a'), 5);
 }
 
-TEST_F(FairQueueTest, ANewOwnerRunsNextButGetsNoCreditForItsIdleTime) {
+TEST_F(LaneQueueTest, ANewOwnerRunsNextButGetsNoCreditForItsIdleTime) {
   Push('a', 1'000, microseconds(10));
   Run(500);
   ran_.clear();
@@ -56,7 +56,7 @@ TEST_F(FairQueueTest, ANewOwnerRunsNextButGetsNoCreditForItsIdleTime) {
   EXPECT_EQ(ran_, "bababa");
 }
 
-TEST_F(FairQueueTest, ExpensiveTasksPauseTheirOwnerOnlyWhileOthersUseTheLane) {
+TEST_F(LaneQueueTest, ExpensiveTasksPauseTheirOwnerOnlyWhileOthersUseTheLane) {
   Push('a', 100, milliseconds(5));
   Run(3);
   EXPECT_EQ(ran_, "aaa");
@@ -68,7 +68,7 @@ TEST_F(FairQueueTest, ExpensiveTasksPauseTheirOwnerOnlyWhileOthersUseTheLane) {
   Push('a', 1, milliseconds(5));
   Run(10);
   EXPECT_EQ(ran_, "aaabab");
-  now_ += FairQueue::kContentionTime;
+  now_ += LaneQueue::kContentionTime;
   Run(1'000);
   EXPECT_EQ(queue_.size(), 0);
   EXPECT_EQ(queue_.NextReady(), kNever);

@@ -1,4 +1,4 @@
-#include "server/runtime/fair_queue.h"
+#include "server/runtime/lane_queue.h"
 
 #include <algorithm>
 #include <tuple>
@@ -12,18 +12,18 @@ constexpr size_t kKeptFlows = 64;
 
 }  // namespace
 
-bool FairQueue::RunsLater(const Flow* a, const Flow* b) {
+bool LaneQueue::RunsLater(const Flow* a, const Flow* b) {
   return std::tie(a->used, a->sequence) > std::tie(b->used, b->sequence);
 }
 
-void FairQueue::MakeReady(Flow& flow) {
+void LaneQueue::MakeReady(Flow& flow) {
   flow.used = std::max(flow.used, virtual_time_);  // idle time earns no credit
   flow.sequence = next_sequence_++;
   ready_.push_back(&flow);
   std::push_heap(ready_.begin(), ready_.end(), &RunsLater);
 }
 
-void FairQueue::Push(TimePoint now, uint64_t owner, Task task) {
+void LaneQueue::Push(TimePoint now, uint64_t owner, Task task) {
   if (owner != last_owner_ && (size_ > 0 || now < last_arrival_ + kContentionTime)) {
     contended_until_ = now + kContentionTime;
   }
@@ -38,7 +38,7 @@ void FairQueue::Push(TimePoint now, uint64_t owner, Task task) {
   }
 }
 
-Task FairQueue::Pop(TimePoint now) {
+Task LaneQueue::Pop(TimePoint now) {
   while (!paused_.empty() && paused_.begin()->first <= now) {
     MakeReady(*paused_.extract(paused_.begin()).mapped());
   }
@@ -55,7 +55,7 @@ Task FairQueue::Pop(TimePoint now) {
   return task;
 }
 
-void FairQueue::Charge(TimePoint now, Duration cost) {
+void LaneQueue::Charge(TimePoint now, Duration cost) {
   Flow& flow = *std::exchange(running_, nullptr);
   flow.used += cost;
   if (flow.tasks.empty()) {
@@ -69,7 +69,7 @@ void FairQueue::Charge(TimePoint now, Duration cost) {
   }
 }
 
-TimePoint FairQueue::NextReady() const {
+TimePoint LaneQueue::NextReady() const {
   if (!ready_.empty()) {
     return TimePoint::min();
   }
