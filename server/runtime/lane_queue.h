@@ -3,18 +3,17 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <map>
-#include <vector>
+#include <utility>
 
+#include "server/base/fair_queue.h"
 #include "server/base/time.h"
 #include "server/runtime/mailbox.h"
 
 namespace kvorum {
 
-// Orders the tasks of one lane so that owners get equal time on the loop, however many tasks each
-// has queued (start-time fair queueing). The tasks of one owner keep their order. Owned by an
-// EventLoop; loop thread only.
+// Orders the tasks of one lane so that owners get equal time on the loop. The tasks of one owner
+// keep their order. Owned by an EventLoop; loop thread only.
 class LaneQueue {
  public:
   // A lane is contended for this long after tasks of two different owners have arrived.
@@ -36,29 +35,13 @@ class LaneQueue {
   // Returns when Pop has a task: TimePoint::min() if it has one now, or kNever if none is queued.
   TimePoint NextReady() const;
   bool IsContended(TimePoint now) const { return now < contended_until_; }
-  size_t size() const { return size_; }
+  size_t size() const { return tasks_.size(); }
 
  private:
-  struct Flow {
-    uint64_t owner = 0;
-    std::deque<Task> tasks;
-    Duration used{};        // virtual time
-    uint64_t sequence = 0;  // breaks ties
-  };
-
-  static bool RunsLater(const Flow* a, const Flow* b);
-  void MakeReady(Flow& flow);
-
   const bool pauses_;
-  std::map<uint64_t, Flow> flows_;
-  // A flow with tasks is in exactly one of these three.
-  std::vector<Flow*> ready_;  // a heap, least used first
-  std::multimap<TimePoint, Flow*> paused_;
-  Flow* running_ = nullptr;
-
-  Duration virtual_time_{};
-  uint64_t next_sequence_ = 0;
-  size_t size_ = 0;
+  FairQueue<uint64_t, Task, Duration> tasks_;
+  std::multimap<TimePoint, std::pair<uint64_t, Duration>> paused_;  // the charges that end pauses
+  uint64_t running_owner_ = 0;
   uint64_t last_owner_ = 0;
   TimePoint last_arrival_ = TimePoint::min();
   TimePoint contended_until_ = TimePoint::min();

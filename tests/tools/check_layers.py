@@ -85,7 +85,7 @@ ARROWS = {
                         "storage", "storage/types", "kvorum/v1"], NO_IO_LIBRARIES),
     "server/net": (["server/base", "server/runtime/clock.h", "server/security", "server/config/security_settings.h",
                     ADDRESS_TEXT, TLS], NO_IO_LIBRARIES + NO_PROTOBUF),
-    "server/net/http": (["server/base", "server/net", "server/runtime/clock.h", "server/runtime/lane_queue.h",
+    "server/net/http": (["server/base", "server/net", "server/runtime/clock.h",
                          "server/security", "server/config/security_settings.h", ADDRESS_TEXT],
                         NO_IO_LIBRARIES + NO_PROTOBUF),
     "server/etcd/gateway": (["server/base", "server/etcd/api", "server/net/http/handler.h", "etcd", "grpc/health/v1",

@@ -12,31 +12,30 @@ namespace {
 constexpr Duration kMaxChargeOfShortStep = TurnQueue::kMaxTimePerPhase / 2;
 
 // Runs the steps in `queue` up to the time limit, and returns the time that they took.
-Duration RunPhase(LaneQueue& queue, Duration max_charge) {
+Duration RunPhase(TurnQueue::Steps& queue, Duration max_charge) {
   if (queue.size() == 0) {
     return Duration::zero();
   }
   const Now start = ReadClock();
   TimePoint time = start.now;
-  while (queue.size() > 0 && time < start.now + TurnQueue::kMaxTimePerPhase) {
-    queue.Pop(time)(start);
+  while (queue.has_ready() && time < start.now + TurnQueue::kMaxTimePerPhase) {
+    auto [owner, step] = *queue.Pop();
+    std::exchange(step, nullptr)(start);
     const TimePoint before = std::exchange(time, ReadSteadyTime());
-    queue.Charge(time, std::min(time - before, max_charge));
+    queue.Charge(owner, std::min(time - before, max_charge));
   }
   return time - start.now;
 }
 
 }  // namespace
 
-void TurnQueue::AddRead(uint64_t owner, Input last_input, Task read) {
+void TurnQueue::AddRead(uint64_t owner, Input last_input, Step read) {
   const uint64_t group = 2 * owner + (last_input == Input::kNone ? 1 : 0);
-  LaneQueue& reads = last_input == Input::kBulky ? bulky_reads_ : small_reads_;
-  reads.Push(TimePoint(), group, std::move(read));  // only pauses depend on the time
+  Steps& reads = last_input == Input::kBulky ? bulky_reads_ : small_reads_;
+  reads.Push(group, std::move(read));
 }
 
-void TurnQueue::AddWrite(uint64_t owner, Task write) {
-  writes_.Push(TimePoint(), owner, std::move(write));
-}
+void TurnQueue::AddWrite(uint64_t owner, Step write) { writes_.Push(owner, std::move(write)); }
 
 void TurnQueue::RunTurn() {
   RunTasks();

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "server/base/fair_queue.h"
 #include "server/base/time.h"
-#include "server/runtime/lane_queue.h"
 
 namespace kvorum::http {
 
@@ -18,15 +18,18 @@ class TurnQueue {
   // No further read begins in a turn after this time. Writes have the same limit.
   static constexpr Duration kMaxTimePerPhase = std::chrono::milliseconds(2);
 
+  using Step = absl::AnyInvocable<void(Now)>;
+  using Steps = FairQueue<uint64_t, Step, Duration>;
+
   // The size of a connection's last read. A bulky read can complete a large request.
   enum class Input : uint8_t { kNone, kSmall, kBulky };
 
   // Turns of bulky reads alternate with those of the others, so that a backlog of one kind cannot
   // starve the other. Within a kind, the owners get equal time, and an owner's new connections
   // count as another owner.
-  void AddRead(uint64_t owner, Input last_input, Task read);
+  void AddRead(uint64_t owner, Input last_input, Step read);
   // The owners get equal time.
-  void AddWrite(uint64_t owner, Task write);
+  void AddWrite(uint64_t owner, Step write);
   // Tasks keep their order, and run before and after the reads of a turn.
   void AddTask(absl::AnyInvocable<void()> task) { tasks_.push_back(std::move(task)); }
 
@@ -39,9 +42,9 @@ class TurnQueue {
   void RunTasks();
   void RunReads();
 
-  LaneQueue small_reads_{/*pauses=*/false};  // including the first reads
-  LaneQueue bulky_reads_{/*pauses=*/false};
-  LaneQueue writes_{/*pauses=*/false};
+  Steps small_reads_;  // including the first reads
+  Steps bulky_reads_;
+  Steps writes_;
   Duration small_credit_{};  // for which a backlog of small reads still precedes the bulky ones
   std::vector<absl::AnyInvocable<void()>> tasks_;
   std::vector<absl::AnyInvocable<void()>> running_tasks_;

@@ -2,7 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include <algorithm>
 #include <string>
 
 namespace kvorum {
@@ -39,22 +38,6 @@ class LaneQueueTest : public ::testing::Test {
   TimePoint now_;
   std::string ran_;
 };
-
-TEST_F(LaneQueueTest, OwnersGetEqualTimeAndNotEqualCounts) {
-  Push('a', 100, microseconds(500));
-  Push('b', 1'000, microseconds(5));
-  Run(505);
-  EXPECT_EQ(std::count(ran_.begin(), ran_.end(), 'a'), 5);
-}
-
-TEST_F(LaneQueueTest, ANewOwnerRunsNextButGetsNoCreditForItsIdleTime) {
-  Push('a', 1'000, microseconds(10));
-  Run(500);
-  ran_.clear();
-  Push('b', 100, microseconds(10));
-  Run(6);
-  EXPECT_EQ(ran_, "bababa");
-}
 
 TEST_F(LaneQueueTest, ExpensiveTasksPauseTheirOwnerOnlyWhileOthersUseTheLane) {
   Push('a', 100, milliseconds(5));
