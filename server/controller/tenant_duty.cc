@@ -94,14 +94,13 @@ void TenantDuty::ExecuteBatch(Now now, const v1::ForwardWritesRequest& request, 
   for (int i = 0; i < request.writes_size(); ++i) {
     by_tenant[TenantId(request.writes(i).tenant_id())].push_back(i);
   }
-  // Besides its changes, a slice of small writes has their records and their outcomes.
-  const int64_t of_tenant = int64_t{config_.tenant_slice} * tenants::kWorkOfChange * 3 / 2;
-  int64_t total = 2 * of_tenant;
+  const tenants::Work of_tenant = tenants::WritesAllowance(config_.tenant_slice);
+  tenants::Work total = 2 * of_tenant;
   auto at = by_tenant.upper_bound(sender.last_tenant);
-  for (size_t left = by_tenant.size(); left > 0 && total > 0; --left, ++at) {
+  for (size_t left = by_tenant.size(); left > 0 && total > tenants::kNoWork; --left, ++at) {
     at = at == by_tenant.end() ? by_tenant.begin() : at;
     sender.last_tenant = at->first;
-    const int64_t end = std::max<int64_t>(total - of_tenant, 0);
+    const tenants::Work end = std::max(total - of_tenant, tenants::kNoWork);
     for (const int index : at->second) {
       if (total <= end || MustWait(now, request.writes(index))) {
         break;
@@ -125,9 +124,7 @@ bool TenantDuty::MustWait(Now now, const v1::TenantWrite& write) {
   return waits;
 }
 
-int64_t TenantDuty::ExecuteWrite(Now now, int index, Execution& execution) {
-  constexpr int64_t kWorkOfWrite = 4;
-  constexpr int64_t kMaxWorkOfSmallWrite = 32;
+tenants::Work TenantDuty::ExecuteWrite(Now now, int index, Execution& execution) {
   auto& [request, response, has_disk, small_writes] = execution;
   const v1::TenantWrite& write = request.writes(index);
   tenants::WriteDecision decision =
@@ -147,7 +144,7 @@ int64_t TenantDuty::ExecuteWrite(Now now, int index, Execution& execution) {
     v1::TenantWriteResult& result = *response.add_results();
     result.set_error(decision.error);
     *result.mutable_outcome() = std::move(decision.outcome);
-    return kWorkOfWrite + decision.work;
+    return tenants::kWorkOfEntry + decision.work;
   }
   if (write.has_grant()) {
     leases_.Extend(now.now, TenantId(write.tenant_id()), tenants::LeaseId(write.grant().lease_id()),
@@ -162,7 +159,7 @@ int64_t TenantDuty::ExecuteWrite(Now now, int index, Execution& execution) {
   records[0] = std::move(decision.record);
   records[1] = MakeTenantOutcomeRecord(std::move(decision.outcome));
   // A batch costs each controller about as much as a small write, and no stream shows these.
-  if (write.has_transaction() && decision.work <= kMaxWorkOfSmallWrite) {
+  if (write.has_transaction() && decision.work <= tenants::kWorkOfBatch) {
     plan_.Extend(now, std::move(records), small_writes);
   } else {
     plan_.Append(now, std::exchange(small_writes, {}));
@@ -173,7 +170,7 @@ int64_t TenantDuty::ExecuteWrite(Now now, int index, Execution& execution) {
     plan_.AppendBatch(now, std::move(records));
   }
   upkeep_.NoteWrite(now.now, TenantId(write.tenant_id()));
-  return kWorkOfWrite + decision.work;
+  return tenants::kWorkOfEntry + decision.work;
 }
 
 void TenantDuty::ExtendLeases(Now now, const v1::ReadBarrierRequest& request) {

@@ -18,6 +18,7 @@
 #include "server/controller/tenants/tenant_upkeep.h"
 #include "server/leader/leader_duty.h"
 #include "server/leader/plan.h"
+#include "server/metadata/tenants/work.h"
 
 namespace kvorum::controller {
 
@@ -90,7 +91,7 @@ class TenantDuty final : public LeaderDuty {
   // Returns true if the write must wait for an open revision or for a trim.
   bool MustWait(Now now, const v1::TenantWrite& write);
   // Returns the work that the write has cost.
-  int64_t ExecuteWrite(Now now, int index, Execution& execution);
+  tenants::Work ExecuteWrite(Now now, int index, Execution& execution);
 
   const ControllerConfig& config_;
   const uint64_t generation_;

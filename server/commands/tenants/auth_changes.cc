@@ -286,7 +286,7 @@ WriteDecision DecideAuthChange(const MetadataImage& image, const Tenant& tenant,
   }
   v1::TenantRecord record = tenant.ToRecord();
   record.set_port(image.tenants().PortOf(record));
-  WriteDecision decision{.work = WorkOfSettings(record) * kWorkOfChange +
+  WriteDecision decision{.work = CountItems(record) * kWorkOfChange +
                                  WorkOfBytes(record.ByteSizeLong())};
   decision.outcome.set_revision(record.revision());
   decision.error = AuthEditor(image.features(), tenant, write.auth(), record).Apply();

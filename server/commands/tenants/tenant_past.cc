@@ -96,8 +96,6 @@ absl::StatusOr<v1::TenantTransaction> PlanUndo(const tenants::Keyspace& keyspace
 
 absl::StatusOr<v1::ListTenantChangesResponse> Query(const QueryContext& context,
                                                     const v1::ListTenantChangesRequest& request) {
-  constexpr int64_t kPageWork = 5'000;
-  constexpr int64_t kWorkOfListing = 8;
   KVORUM_ASSIGN_OR_RETURN(const tenants::Tenant* tenant,
                           FindCompleteTenant(context.image, request.name()));
   const tenants::Keyspace& keyspace = tenant->keyspace;
@@ -108,7 +106,7 @@ absl::StatusOr<v1::ListTenantChangesResponse> Query(const QueryContext& context,
       request.before_revision() == 0
           ? tenants::Place::After(keyspace.revision())
           : tenants::Place{tenants::Revision(request.before_revision()), request.before_index()};
-  for (int64_t work = 0; work < kPageWork;) {
+  for (tenants::Work work; work < tenants::kPageAllowance;) {
     const auto* found =
         keyspace.changes().FindLast([&end](tenants::Place place) { return place < end; });
     if (found == nullptr || found->key.revision < keyspace.trimmed()) {
@@ -123,7 +121,7 @@ absl::StatusOr<v1::ListTenantChangesResponse> Query(const QueryContext& context,
     work += tenants::WorkOfKey(key);
     if (request.is_single_key() ? key == request.prefix() : key.starts_with(request.prefix())) {
       DescribeListedChange(end.revision, found->value, origin, *response.add_changes());
-      work += kWorkOfListing + tenants::WorkOfKey(key);
+      work += tenants::WorkOfListing(key);
     }
   }
   response.set_next_revision(end.revision.value());

@@ -15,12 +15,12 @@
 #include "server/metadata/tenants/range_reader.h"
 #include "server/metadata/tenants/strangers.h"
 #include "server/metadata/tenants/tenant.h"
+#include "server/metadata/tenants/work.h"
 
 namespace kvorum {
 namespace {
 
 // A page ends with the item that reaches one of these.
-constexpr int64_t kTenantPageWork = 5'000;
 constexpr size_t kTenantPageBytes = size_t{512} << 10;
 
 void AddLeasePage(const tenants::Keyspace& keyspace, const v1::ReadTenantRequest& request,
@@ -28,7 +28,9 @@ void AddLeasePage(const tenants::Keyspace& keyspace, const v1::ReadTenantRequest
   const tenants::Keyspace::Leases& leases = keyspace.leases();
   auto at = request.has_after_lease() ? leases.upper_bound(tenants::LeaseId(request.after_lease()))
                                       : leases.begin();
-  for (; at != leases.end() && response.leases_size() < kTenantPageWork; ++at) {
+  for (; at != leases.end() &&
+         response.leases_size() * tenants::kWorkOfItem < tenants::kPageAllowance;
+       ++at) {
     v1::TenantLeaseRecord& lease = *response.add_leases();
     lease.set_lease_id(at->key.value());
     lease.set_ttl_seconds(at->value.ttl_seconds);
@@ -109,7 +111,7 @@ void AddKeyPage(const tenants::Keyspace& keyspace, const v1::ReadTenantRequest& 
     bytes += request.content() == v1::ReadTenantRequest::CONTENT_DIFFERENCES
                  ? AddDifference(keyspace, reader, request.with_rewritten(), response)
                  : AddReadKey(reader, request.content(), response);
-    if (bytes >= kTenantPageBytes || reader.steps() >= kTenantPageWork) {
+    if (bytes >= kTenantPageBytes || reader.work() >= tenants::kPageAllowance) {
       response.set_has_more(true);
       response.set_last_key(std::string(reader.key()));
       return;

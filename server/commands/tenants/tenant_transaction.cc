@@ -83,9 +83,9 @@ class TransactionPlanner {
       error = CheckLimits();
     }
     if (error != v1::TENANT_ERROR_NONE) {
-      return {.error = error, .work = Work()};
+      return {.error = error, .work = TotalWork()};
     }
-    decision_.work = Work();
+    decision_.work = TotalWork();
     decision_.outcome.set_revision(keyspace_.revision().value());
     if (change_count_ > 0) {
       CompleteRevision(tenant_, change_count_, slice_, decision_);
@@ -100,16 +100,15 @@ class TransactionPlanner {
   // Further deleted keys are credited only with their overhead, which needs no walk.
   static constexpr size_t kMaxMeasuredKeys = 2'000;
 
-  int64_t Work() const {
-    return static_cast<int64_t>(operations_ + compared_keys_ + measured_keys_) +
-           WorkOfBytes(record_bytes_);
+  Work TotalWork() const {
+    return (operations_ + measured_keys_) * kWorkOfItem + compared_ + WorkOfBytes(record_bytes_);
   }
 
   // NOLINTNEXTLINE(misc-no-recursion): protobuf limits the depth to 100.
   v1::TenantError Run(const v1::TenantTransaction& transaction) {
     const bool holds = std::ranges::all_of(transaction.comparisons(),
                                            [this](const Comparison& one) { return Holds(one); });
-    if (compared_keys_ > kMaxComparedKeys) {
+    if (compared_ > kComparisonAllowance) {
       return v1::TENANT_ERROR_TOO_MANY_COMPARED_KEYS;
     }
     decision_.outcome.add_steps(holds ? 1 : 0);
@@ -141,8 +140,8 @@ class TransactionPlanner {
       is_empty = false;
       const size_t bytes =
           at->key.size() + std::min(at->value.value().size(), comparison.value().size());
-      compared_keys_ += 1 + WorkOfBytes(bytes);
-      if (compared_keys_ > kMaxComparedKeys ||
+      compared_ += kWorkOfItem + WorkOfBytes(bytes);
+      if (compared_ > kComparisonAllowance ||
           !HoldsFor(comparison, at->value.fields(), at->value.value())) {
         return false;
       }
@@ -230,7 +229,7 @@ class TransactionPlanner {
   const int32_t slice_;
   WriteDecision decision_;
   size_t operations_ = 0;
-  size_t compared_keys_ = 0;
+  Work compared_;
   size_t measured_keys_ = 0;
   size_t change_count_ = 0;
   size_t record_bytes_ = kHeadBytes;

@@ -9,11 +9,11 @@
 #include "server/metadata/metadata_image.h"
 #include "server/metadata/tenants/permissions.h"
 #include "server/metadata/tenants/tenant.h"
+#include "server/metadata/tenants/work.h"
 
 namespace kvorum::tenants {
 
 inline constexpr size_t kMaxRecordBytes = size_t{4} << 20;
-inline constexpr size_t kMaxComparedKeys = 100'000;  // in one transaction; 256 bytes count as one
 inline constexpr size_t kMaxLeasesOfCluster = 1'000'000;
 inline constexpr int64_t kMinLeaseSeconds = 2;
 inline constexpr int64_t kMaxLeaseSeconds = 9'000'000'000;
@@ -23,7 +23,7 @@ struct WriteDecision {
   v1::TenantError error = v1::TENANT_ERROR_NONE;
   v1::TenantOutcome outcome = {};
   v1::MetadataRecord record = {};  // has no kind if the write changes nothing
-  int64_t work = 0;                // to decide, log and apply it, in the units of work.h
+  Work work = {};                  // to decide, log and apply it
 
   bool has_record() const { return record.record_case() != v1::MetadataRecord::RECORD_NOT_SET; }
 };

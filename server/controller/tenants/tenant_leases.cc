@@ -12,7 +12,6 @@ namespace kvorum::controller {
 namespace {
 
 constexpr int kLeaseDeadlinesPerTurn = 5'000;
-constexpr int64_t kLeaseEndsPerTurn = 500;
 // A lease cannot end while its tenant has an open revision.
 constexpr Duration kExpiryPause = std::chrono::milliseconds(100);
 
@@ -131,7 +130,7 @@ void TenantLeases::HandleTimer(Now now, const std::function<void(TenantId)>& on_
     Sweep(now.now);
     return;
   }
-  for (int64_t budget = slice_ * tenants::kWorkOfChange; budget > 0;) {
+  for (tenants::Work budget = tenants::LeaderAllowance(slice_); budget > tenants::kNoWork;) {
     const std::optional<TenantId> id = turns_.FirstDue(now.now);
     if (!id.has_value()) {
       return;
@@ -144,14 +143,12 @@ void TenantLeases::HandleTimer(Now now, const std::function<void(TenantId)>& on_
   }
 }
 
-bool TenantLeases::EndLeases(Now now, TenantId id, int64_t& budget) {
-  const int64_t least_work =
-      std::max<int64_t>(slice_ * tenants::kWorkOfChange / kLeaseEndsPerTurn, 1);
+bool TenantLeases::EndLeases(Now now, TenantId id, tenants::Work& budget) {
   Expiries& expiries = expiries_.at(id);
   // The delay puts the tenant behind the others that are due.
   expiries.paused_until = now.now + std::chrono::microseconds(1);
   bool has_written = false;
-  while (budget > 0) {
+  while (budget > tenants::kNoWork) {
     const std::optional<tenants::LeaseId> due = expiries.deadlines.FirstDue(now.now);
     if (!due.has_value()) {
       break;
@@ -162,17 +159,16 @@ bool TenantLeases::EndLeases(Now now, TenantId id, int64_t& budget) {
       break;
     }
     expiries.deadlines.Remove(*due);
-    int64_t work = 0;
+    budget -= tenants::kWorkOfSearch;
     // The jump comes first, because a revision before it could repeat one of the lost history.
     if (!tenant->Serves(generation_)) {
       Extend(now.now, id, *due, tenants::kMinLeaseSeconds);
     } else if (auto end = tenants::DecideLeaseEnd(*tenant, *due, slice_); end.has_record()) {
-      work = end.work;
+      budget -= tenants::kWorkOfBatch + end.work;
       tenants::AddOrigin(now.wall_ms, /*user=*/"", /*address=*/"", end.record);
       plan_.AppendBatch(now, {std::move(end.record)});
       has_written = true;
     }
-    budget -= std::max(work, least_work);
   }
   ScheduleTurn(id, expiries);
   return has_written;

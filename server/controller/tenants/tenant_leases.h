@@ -12,6 +12,7 @@
 #include "server/leader/deadlines.h"
 #include "server/leader/plan.h"
 #include "server/metadata/tenants/tenant.h"
+#include "server/metadata/tenants/work.h"
 
 namespace kvorum::controller {
 
@@ -52,7 +53,7 @@ class TenantLeases {
                               bool& is_committed);
   void Sweep(TimePoint now);
   // Ends leases of the tenant until `budget` is spent. Returns true if it has appended a record.
-  bool EndLeases(Now now, TenantId id, int64_t& budget);
+  bool EndLeases(Now now, TenantId id, tenants::Work& budget);
   void ScheduleTurn(TenantId id, const Expiries& expiries);
 
   Plan& plan_;

@@ -60,8 +60,10 @@ void TenantUpkeep::Clear() {
 }
 
 void TenantUpkeep::HandleTimer(Now now) {
-  constexpr int64_t kChangesPerRecord = 8;  // the cost of a record that changes nothing
-  for (int64_t budget = IsAwaitingCommit() ? 0 : slice_; budget > 0;) {
+  if (IsAwaitingCommit()) {
+    return;
+  }
+  for (tenants::Work budget = tenants::LeaderAllowance(slice_); budget > tenants::kNoWork;) {
     const std::optional<TenantId> id = visits_.FirstDue(now.now);
     if (!id.has_value()) {
       return;
@@ -83,7 +85,8 @@ void TenantUpkeep::HandleTimer(Now now) {
     if (std::optional<v1::MetadataRecord> record = Visit(now, *tenant, ages)) {
       const int64_t before = plan_.latest()->tenants().applied_changes;
       plan_.AppendBatch(now, {*std::move(record)});
-      budget -= kChangesPerRecord + plan_.latest()->tenants().applied_changes - before;
+      budget -= tenants::kWorkOfBatch +
+                (plan_.latest()->tenants().applied_changes - before) * tenants::kWorkOfChange;
       appended_end_ = plan_.latest()->provenance().end_offset;
       // The delay puts the tenant behind the others that are due.
       visits_.Set(*id, now.now + std::chrono::microseconds(1));
@@ -163,16 +166,17 @@ v1::TenantCompactionRecord TenantUpkeep::Trim(const Keyspace& keyspace, Revision
   Revision last_dropped{-1};
   bool is_divided = keyspace.is_trimming();
   int32_t drops = 0;
-  int64_t work = 0;
+  const tenants::Work slice = slice_ * tenants::kWorkOfItem;
+  tenants::Work work;
   for (const auto& [place, change] : keyspace.changes()) {
     if (place.revision != last_dropped && place.revision >= keyspace.trimmed()) {
-      if (place.revision >= first_young || work >= slice_ ||
+      if (place.revision >= first_young || work >= slice ||
           (excess <= 0 && (place.revision >= keyspace.compacted() ||
                            IsKept(keyspace, place.revision, kept_after_ms)))) {
         first_kept = std::min(first_young, place.revision);
         break;
       }
-    } else if (work >= 2 * int64_t{slice_}) {
+    } else if (work >= 2 * slice) {
       first_kept = last_dropped + 1;
       is_divided = true;
       break;

@@ -246,7 +246,7 @@ std::vector<TenantActivity> Front::DescribeTenants() const {
     all.push_back(
         {name, counters.calls, counters.refusals, counters.watches, counters.cancelled_watches,
          times.empty() ? Duration() : now - times.front().first, counters.traffic.received_bytes,
-         counters.traffic.sent_bytes, counters.traffic.work, counters.connections()});
+         counters.traffic.sent_bytes, counters.traffic.work.units(), counters.connections()});
   }
   return all;
 }

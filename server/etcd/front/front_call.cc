@@ -116,19 +116,16 @@ void FrontCall::OnMessageStart(size_t size) {
 }
 
 void FrontCall::OnMessage(std::string_view message) {
-  // Large requests are writes, whose bytes are also forwarded, logged and replicated.
-  constexpr int64_t kWorkOfRequest = 30;
-  constexpr int64_t kCopiesOfRequest = 4;
   traffic_.received_bytes += std::ssize(message);
-  traffic_.work += kWorkOfRequest + kCopiesOfRequest * tenants::WorkOfBytes(message.size());
+  traffic_.work += tenants::WorkOfRequest(message.size());
   const std::shared_ptr<FrontCall> self = shared_from_this();
   if (const absl::Status status = Handle(message); !status.ok()) {
     Finish(status);
   }
 }
 
-void FrontCall::RunStep(int64_t& budget) {
-  const int64_t before = budget;
+void FrontCall::RunStep(Work& budget) {
+  const Work before = budget;
   is_stepping_ = true;
   Step(budget);
   is_stepping_ = false;
@@ -147,7 +144,7 @@ void FrontCall::NoteKey(std::string_view key) {
 }
 
 void FrontCall::ReportTraffic() {
-  if (grant_.tenant == kNoTenant || traffic_.work == 0) {
+  if (grant_.tenant == kNoTenant || traffic_.work == kNoWork) {
     return;
   }
   const std::string_view prefix = prefix_.has_value() ? *prefix_ : std::string_view();

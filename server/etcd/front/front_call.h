@@ -47,7 +47,7 @@ class FrontCall : public Call, public Task, public std::enable_shared_from_this<
   void OnHalfClose() override {}
   void OnWritable() override { Schedule(); }
   void OnCancel() final;
-  void RunStep(int64_t& budget) final;
+  void RunStep(Work& budget) final;
   // Reports the traffic since the last report. A call does that itself when it ends.
   void ReportTraffic();
 

@@ -128,7 +128,7 @@ class LeaseCall final : public ScanCall {
     return absl::OkStatus();
   }
 
-  absl::StatusOr<std::unique_ptr<Scan>> MakeScan(int64_t& /*budget*/) override {
+  absl::StatusOr<std::unique_ptr<Scan>> MakeScan(Work& /*budget*/) override {
     if (method() == Method::kLeaseLeases) {
       KVORUM_RETURN_IF_ERROR(CheckRead([](const tenants::KeySet& /*keys*/) { return true; }));
       std::unique_ptr<Scan> scan = ScanLeases(keyspace(), {tenant().users, &user().reads});

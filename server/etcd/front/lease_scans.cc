@@ -12,8 +12,9 @@ class LeaseKeysScan final : public Scan {
  public:
   explicit LeaseKeysScan(tenants::Lease lease) : lease_(std::move(lease)) {}
 
-  bool Step(const tenants::Keyspace& /*keyspace*/, int64_t& budget) override {
-    for (; budget > 0 && next_ != lease_.keys.end(); ++next_, --budget) {
+  bool Step(const tenants::Keyspace& /*keyspace*/, Work& budget) override {
+    for (; budget > kNoWork && next_ != lease_.keys.end();
+         ++next_, budget -= tenants::kWorkOfItem) {
       found_.versions.push_back(next_->value);
       found_.bytes += wire::SizeOfBytes(next_->key.size());
     }
@@ -40,8 +41,8 @@ class LeasesScan final : public Scan {
   LeasesScan(tenants::Keyspace::Leases leases, std::shared_ptr<const tenants::KeySet> readable)
       : leases_(std::move(leases)), readable_(std::move(readable)) {}
 
-  bool Step(const tenants::Keyspace& /*keyspace*/, int64_t& budget) override {
-    for (; budget > 0 && next_ != leases_.end(); ++next_, --budget) {
+  bool Step(const tenants::Keyspace& /*keyspace*/, Work& budget) override {
+    for (; budget > kNoWork && next_ != leases_.end(); ++next_, budget -= tenants::kWorkOfItem) {
       if (!readable_->CoversKeysOf(next_->value)) {
         refusal = Error::kPermissionDenied;
         return true;

@@ -296,7 +296,7 @@ class LockCall final : public FrontCall {
                                      [this](const auto& response) { Observe(response); });
   }
 
-  void Step(int64_t& /*budget*/) override {
+  void Step(Work& /*budget*/) override {
     if (!has_ended() && observed_ != tenants::kNoRevision) {
       ObserveAfter(observed_);
     }

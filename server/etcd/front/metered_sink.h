@@ -16,12 +16,12 @@ class MeteredSink final : public CallSink {
   MeteredSink(CallSink& sink, Traffic& traffic) : sink_(sink), traffic_(traffic) {}
 
   void Send(std::string message) override {
-    traffic_.work += kWorkOfMessage;
+    traffic_.work += tenants::kWorkOfResponse;
     traffic_.sent_bytes += std::ssize(message);
     sink_.Send(std::move(message));
   }
   void BeginMessage(size_t size) override {
-    traffic_.work += kWorkOfMessage;
+    traffic_.work += tenants::kWorkOfResponse;
     sink_.BeginMessage(size);
   }
   void SendPart(std::string part) override {
@@ -32,9 +32,6 @@ class MeteredSink final : public CallSink {
   void Finish(const absl::Status& status) override { sink_.Finish(status); }
 
  private:
-  // For the framing and the socket. The slice that builds a response has counted its bytes.
-  static constexpr int64_t kWorkOfMessage = 10;
-
   CallSink& sink_;
   Traffic& traffic_;
 };

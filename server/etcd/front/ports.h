@@ -18,6 +18,7 @@
 #include "server/commands/access/authorization.h"
 #include "server/etcd/api/call.h"
 #include "server/metadata/metadata_image.h"
+#include "server/metadata/tenants/work.h"
 #include "server/publish/committed_state.h"
 #include "server/publish/freshness.h"
 
@@ -27,14 +28,16 @@ class PortCertificates;
 
 namespace kvorum::etcd {
 
+using tenants::kNoWork;
+using tenants::Work;
+
 struct FrontConfig {
   NodeId node_id;
   uint64_t generation = 0;
   std::string url;  // the advertised one
   size_t max_request_bytes = size_t{3} << 19;
   int max_txn_operations = 128;
-  // The work of one call before the next tenant's turn, in keys or in 256 bytes that are copied.
-  int64_t slice = 1'000;
+  Work slice = tenants::kSlice;             // of one call before the next tenant's turn
   size_t budget_bytes = size_t{256} << 20;  // for calls, for responses and for watches
   BudgetRegistry* budgets = nullptr;        // optional
   DenialObserver* denials = nullptr;        // optional

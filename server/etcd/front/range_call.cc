@@ -22,7 +22,7 @@ class RangeReply final : public Scan {
     error_if_trimmed = request.revision() > 0 ? Error::kCompacted : Error::kTimeout;
   }
 
-  bool Step(const tenants::Keyspace& keyspace, int64_t& budget) override {
+  bool Step(const tenants::Keyspace& keyspace, Work& budget) override {
     if (!range_.Step(keyspace, budget)) {
       return false;
     }
@@ -68,7 +68,7 @@ class RangeCall final : public ScanCall {
     return absl::OkStatus();
   }
 
-  absl::StatusOr<std::unique_ptr<Scan>> MakeScan(int64_t& /*budget*/) override {
+  absl::StatusOr<std::unique_ptr<Scan>> MakeScan(Work& /*budget*/) override {
     const tenants::Revision newest = keyspace().revision();
     const tenants::Revision read =
         request_.revision() > 0 ? tenants::Revision(request_.revision()) : newest;

@@ -7,7 +7,6 @@
 #include "server/base/check.h"
 #include "server/metadata/tenants/range_reader.h"
 #include "server/metadata/tenants/reverse_range_reader.h"
-#include "server/metadata/tenants/work.h"
 
 namespace kvorum::etcd {
 namespace {
@@ -41,7 +40,7 @@ RangeScan::Order RangeScan::OrderOf(const RangeRequest& options) {
   return options.limit() > 0 ? Order::kBackwards : Order::kReversed;
 }
 
-bool RangeScan::Step(const tenants::Keyspace& keyspace, int64_t& budget) {
+bool RangeScan::Step(const tenants::Keyspace& keyspace, tenants::Work& budget) {
   KVORUM_CHECK(tenants::CanReadAt(keyspace, place_),
                "a scan at revision {} is below the trimmed revision {}", place_.revision,
                keyspace.trimmed());
@@ -66,10 +65,10 @@ bool RangeScan::Step(const tenants::Keyspace& keyspace, int64_t& budget) {
 
 // Returns at the end of the budget or of the phase.
 template <typename Reader>
-void RangeScan::Walk(const tenants::Keyspace& keyspace, int64_t& budget) {
+void RangeScan::Walk(const tenants::Keyspace& keyspace, tenants::Work& budget) {
   Reader reader(keyspace, range_, place_, last_key_);
   bool is_full = false;
-  while (reader.steps() < budget && !is_full) {
+  while (reader.work() < budget && !is_full) {
     if (!reader.Next()) {
       phase_ = Phase::kSorting;
       break;
@@ -77,35 +76,35 @@ void RangeScan::Walk(const tenants::Keyspace& keyspace, int64_t& budget) {
     if (const tenants::KeyVersion* version = reader.version()) {
       ++count_;
       if (phase_ == Phase::kCollecting) {
-        budget -= order_ == Order::kHeap ? WorkOfSorting(*version) : 0;
+        budget -= order_ == Order::kHeap ? WorkOfSorting(*version) : tenants::kNoWork;
         is_full = !Collect(*version);
       }
     }
   }
-  if (phase_ != Phase::kSorting && reader.steps() > 0) {
+  if (phase_ != Phase::kSorting && reader.work() > tenants::kNoWork) {
     last_key_ = reader.key();
   }
-  budget -= reader.steps();
+  budget -= reader.work();
   if (is_full) {
     BeginCounting(keyspace);
   }
 }
 
-void RangeScan::Sort(int64_t& budget) {
-  while (unsorted_ > 1 && budget > 0) {
+void RangeScan::Sort(tenants::Work& budget) {
+  while (unsorted_ > 1 && budget > tenants::kNoWork) {
     if (order_ == Order::kHeap) {
       budget -= WorkOfSorting(keys_.front());
       std::pop_heap(keys_.begin(), keys_.begin() + static_cast<ptrdiff_t>(unsorted_--),
                     [this](const auto& a, const auto& b) { return Precedes(a, b); });
       continue;
     }
-    constexpr size_t kSwapsPerUnit = 64;
+    constexpr size_t kSwapsAtOnce = 64;
     const auto done = static_cast<ptrdiff_t>((keys_.size() - unsorted_) / 2);
-    const size_t swaps = std::min(kSwapsPerUnit, unsorted_ / 2);
+    const size_t swaps = std::min(kSwapsAtOnce, unsorted_ / 2);
     std::swap_ranges(keys_.begin() + done, keys_.begin() + done + static_cast<ptrdiff_t>(swaps),
                      keys_.rbegin() + done);
     unsorted_ -= 2 * swaps;
-    --budget;
+    budget -= tenants::kWorkOfItem;
   }
   phase_ = unsorted_ > 1 ? Phase::kSorting : Phase::kDone;
 }
@@ -153,17 +152,17 @@ void RangeScan::BeginCounting(const tenants::Keyspace& keyspace) {
   corrections_end_ = tenants::Place::After(keyspace.revision());
 }
 
-void RangeScan::Correct(const tenants::Keyspace& keyspace, int64_t& budget) {
+void RangeScan::Correct(const tenants::Keyspace& keyspace, tenants::Work& budget) {
   const tenants::Keyspace::Changes& changes = keyspace.changes();
   for (auto at = changes.lower_bound(next_correction_);
        at != changes.end() && at->key < corrections_end_; ++at) {
-    if (budget <= 0) {
+    if (budget <= tenants::kNoWork) {
       next_correction_ = at->key;
       return;
     }
     const tenants::Change& change = at->value;
     if (change.before && change.after) {
-      --budget;
+      budget -= tenants::kWorkOfItem;
       continue;
     }
     budget -= tenants::WorkOfKey(change.key());
@@ -182,9 +181,9 @@ bool RangeScan::Passes(const tenants::KeyVersion& version) const {
                   options_.max_create_revision());
 }
 
-int64_t RangeScan::WorkOfSorting(const tenants::KeyVersion& version) const {
+tenants::Work RangeScan::WorkOfSorting(const tenants::KeyVersion& version) const {
   const bool by_value = options_.sort_target() == RangeRequest::VALUE;
-  return 2 + tenants::WorkOfBytes(version.key().size() + (by_value ? version.value().size() : 0));
+  return tenants::WorkOfSorting(version.key().size() + (by_value ? version.value().size() : 0));
 }
 
 bool RangeScan::Precedes(const tenants::KeyVersion& a, const tenants::KeyVersion& b) const {

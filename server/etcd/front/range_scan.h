@@ -9,6 +9,7 @@
 #include "server/etcd/front/response_parts.h"
 #include "server/etcd/front/wire.h"
 #include "server/metadata/tenants/keyspace.h"
+#include "server/metadata/tenants/work.h"
 
 namespace kvorum::etcd {
 
@@ -23,7 +24,7 @@ class RangeScan {
   tenants::Place place() const { return place_; }
   // Works until `budget` is used up. Returns true once the result is complete.
   // REQUIRES: CanReadAt(keyspace, place()).
-  bool Step(const tenants::Keyspace& keyspace, int64_t& budget);
+  bool Step(const tenants::Keyspace& keyspace, tenants::Work& budget);
 
   const std::vector<tenants::KeyVersion>& keys() const { return keys_; }
   size_t held_bytes() const { return keys_.capacity() * sizeof(tenants::KeyVersion); }
@@ -45,16 +46,16 @@ class RangeScan {
   static Order OrderOf(const etcdserverpb::RangeRequest& options);
 
   template <typename Reader>
-  void Walk(const tenants::Keyspace& keyspace, int64_t& budget);
+  void Walk(const tenants::Keyspace& keyspace, tenants::Work& budget);
   // Returns false if no later key can be part of the result.
   bool Collect(const tenants::KeyVersion& version);
   // Chooses the cheaper way to count: walk the rest, or correct the present count.
   void BeginCounting(const tenants::Keyspace& keyspace);
-  void Correct(const tenants::Keyspace& keyspace, int64_t& budget);
-  void Sort(int64_t& budget);
+  void Correct(const tenants::Keyspace& keyspace, tenants::Work& budget);
+  void Sort(tenants::Work& budget);
   bool Passes(const tenants::KeyVersion& version) const;
   // Returns the cost of moving `version` through the heap.
-  int64_t WorkOfSorting(const tenants::KeyVersion& version) const;
+  tenants::Work WorkOfSorting(const tenants::KeyVersion& version) const;
   bool Precedes(const tenants::KeyVersion& a, const tenants::KeyVersion& b) const;
 
   const etcdserverpb::RangeRequest& options_;

@@ -23,7 +23,7 @@ void ScanCall::BeginResponse() {
   Schedule();
 }
 
-void ScanCall::Step(int64_t& budget) {
+void ScanCall::Step(Work& budget) {
   if (!has_ended() && stage_ == Stage::kDue) {
     Start(budget);
   }
@@ -53,7 +53,7 @@ void ScanCall::OnEnded() {
   Leave();
 }
 
-void ScanCall::Start(int64_t& budget) {
+void ScanCall::Start(Work& budget) {
   // A connection with a backlog gets no further responses. OnWritable schedules the call again.
   if (!sink().IsWritable()) {
     Leave();
@@ -72,9 +72,10 @@ void ScanCall::Start(int64_t& budget) {
   stage_ = Stage::kScanning;
 }
 
-void ScanCall::Continue(int64_t& budget) {
+void ScanCall::Continue(Work& budget) {
   // A scan without a place gets a whole slice, so that a small one never has to queue.
-  int64_t left = claim_.has_place ? std::max<int64_t>(budget, 1) : context().member.config.slice;
+  Work left =
+      claim_.has_place ? std::max(budget, tenants::kWorkOfItem) : context().member.config.slice;
   budget -= left;
   const bool is_complete = scan_->Step(keyspace(), left);
   budget += left;
@@ -108,12 +109,12 @@ void ScanCall::Continue(int64_t& budget) {
   }
 }
 
-void ScanCall::Send(int64_t& budget) {
+void ScanCall::Send(Work& budget) {
   ResponseParts& response = scan_->response;
-  while (response.size() > 0 && budget > 0 && sink().IsWritable()) {
+  while (response.size() > 0 && budget > kNoWork && sink().IsWritable()) {
     const size_t before = response.size();
     SendPart(response, !std::exchange(has_sent_, true));
-    budget -= 1 + tenants::WorkOfBytes(before - response.size());
+    budget -= tenants::kWorkOfItem + tenants::WorkOfBytes(before - response.size());
   }
   if (response.size() == 0) {
     scan_.reset();

@@ -21,7 +21,7 @@ class Scan {
 
   // Works until `budget` is used up. Returns true once `response` is complete.
   // REQUIRES: CanReadAt(keyspace, first_place).
-  virtual bool Step(const tenants::Keyspace& keyspace, int64_t& budget) = 0;
+  virtual bool Step(const tenants::Keyspace& keyspace, Work& budget) = 0;
   // Returns about the memory that it holds besides `response`.
   virtual size_t held_bytes() const = 0;
 
@@ -45,14 +45,14 @@ class ScanCall : public FrontCall {
   using FrontCall::FrontCall;
   ~ScanCall() override;
 
-  void Step(int64_t& budget) final;
+  void Step(Work& budget) final;
   void OnTick(TimePoint now) final;
 
  protected:
   // Schedules the response. Call it at most once.
   void BeginResponse();
   // Creates the scan on the newest image. It is called again after the call has queued.
-  virtual absl::StatusOr<std::unique_ptr<Scan>> MakeScan(int64_t& budget) = 0;
+  virtual absl::StatusOr<std::unique_ptr<Scan>> MakeScan(Work& budget) = 0;
   // Sends the next part. It is only used if the response does not go out as one small message.
   virtual void SendPart(ResponseParts& response, bool is_first);
 
@@ -61,9 +61,9 @@ class ScanCall : public FrontCall {
  private:
   enum class Stage { kUnused, kDue, kScanning, kSending, kDraining };
 
-  void Start(int64_t& budget);
-  void Continue(int64_t& budget);
-  void Send(int64_t& budget);
+  void Start(Work& budget);
+  void Continue(Work& budget);
+  void Send(Work& budget);
   bool FailIfTrimmed();
   void DropScan();
 

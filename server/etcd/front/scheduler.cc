@@ -12,17 +12,16 @@ void Scheduler::Add(TenantId tenant, std::shared_ptr<Task> task) {
 }
 
 bool Scheduler::Run(Host& host) {
-  constexpr int64_t kSlicesPerTurn = 4;
-  constexpr int64_t kUnitsPerStep = 8;
   // A unit takes several times as long if its bytes are converted to JSON.
   const TimePoint end = host.ReadClock().now + std::chrono::milliseconds(1);
-  for (int64_t left = kSlicesPerTurn * slice_; left > 0 && !queues_.empty();) {
+  for (Work left = tenants::kSlicesPerTurn * slice_; left > kNoWork && !queues_.empty();) {
     auto queue = queues_.upper_bound(last_);
     queue = queue == queues_.end() ? queues_.begin() : queue;
     last_ = queue->first;
     // A tenant with many small tasks gets as much as one with a large task.
-    int64_t budget = slice_;
-    for (auto& tasks = queue->second; budget > 0 && !tasks.empty(); budget -= kUnitsPerStep) {
+    Work budget = slice_;
+    for (auto& tasks = queue->second; budget > kNoWork && !tasks.empty();
+         budget -= tenants::kWorkOfStep) {
       const std::shared_ptr<Task> task = std::move(tasks.front());
       tasks.pop_front();
       task->is_scheduled_ = false;
@@ -31,7 +30,7 @@ bool Scheduler::Run(Host& host) {
     if (queue->second.empty()) {
       queues_.erase(queue);
     }
-    left = host.ReadClock().now < end ? left - (slice_ - budget) : 0;
+    left = host.ReadClock().now < end ? left - (slice_ - budget) : kNoWork;
   }
   return !queues_.empty();
 }

@@ -14,11 +14,11 @@ namespace kvorum::etcd {
 class Task {
  public:
   virtual ~Task() = default;
-  // Does work until `budget` is used up, and subtracts it, in the units of work.h. A task with more
+  // Does work until `budget` is used up, and subtracts it. A task with more
   // to do schedules itself again.
-  virtual void Step(int64_t& /*budget*/) {}
+  virtual void Step(Work& /*budget*/) {}
   // The scheduler calls this, so that a task can measure its steps.
-  virtual void RunStep(int64_t& budget) { Step(budget); }
+  virtual void RunStep(Work& budget) { Step(budget); }
 
  private:
   friend class Scheduler;
@@ -29,7 +29,7 @@ class Task {
 // call by at most a slice.
 class Scheduler {
  public:
-  explicit Scheduler(int64_t slice) : slice_(slice) {}
+  explicit Scheduler(Work slice) : slice_(slice) {}
 
   // Does nothing if the task is already scheduled.
   void Add(TenantId tenant, std::shared_ptr<Task> task);
@@ -37,7 +37,7 @@ class Scheduler {
   bool Run(Host& host);
 
  private:
-  const int64_t slice_;
+  const Work slice_;
   std::map<TenantId, std::deque<std::shared_ptr<Task>>> queues_;  // without empty ones
   TenantId last_{0};
 };

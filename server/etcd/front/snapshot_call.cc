@@ -20,12 +20,12 @@ class SnapshotCall final : public FrontCall {
   using FrontCall::FrontCall;
   ~SnapshotCall() override { SnapshotCall::OnEnded(); }
 
-  void Step(int64_t& budget) override {
+  void Step(Work& budget) override {
     if (has_ended() || writer_ == nullptr) {
       return;
     }
     if (Prepare(budget)) {
-      while (!has_ended() && budget > 0 && sink().IsWritable()) {
+      while (!has_ended() && budget > kNoWork && sink().IsWritable()) {
         SendChunk(budget);
       }
     }
@@ -53,7 +53,6 @@ class SnapshotCall final : public FrontCall {
 
  private:
   static constexpr size_t kChunkBytes = size_t{32} << 10;
-  static constexpr int64_t kUnitsPerItem = 4;
 
   absl::Status Handle(std::string_view /*message*/) override {
     absl::StatusOr<Budget::Lease> place = context().shared.snapshot_budget.Acquire({owner()});
@@ -115,26 +114,28 @@ class SnapshotCall final : public FrontCall {
   }
 
   // Returns true once the layout of the file is complete.
-  bool Prepare(int64_t& budget) {
-    for (; budget > 0 && next_lease_ != content_.leases().end(); ++next_lease_, --budget) {
+  bool Prepare(Work& budget) {
+    for (; budget > kNoWork && next_lease_ != content_.leases().end();
+         ++next_lease_, budget -= tenants::kWorkOfItem) {
       writer_->Add(etcd_snapshot::Lease{next_lease_->key.value(), next_lease_->value.ttl_seconds});
     }
-    for (; budget > 0 && next_key_ != content_.keys().end(); ++next_key_, --budget) {
+    for (; budget > kNoWork && next_key_ != content_.keys().end();
+         ++next_key_, budget -= tenants::kWorkOfItem) {
       const tenants::KeyVersion& version = next_key_->value;
       const tenants::KeyVersion::Fields& fields = version.fields();
       writer_->Add(etcd_snapshot::Key{version.key(), version.value(),
                                       fields.create_revision.value(), fields.mod_revision.value(),
                                       fields.version, fields.lease.value()});
     }
-    if (!is_prepared_ && budget > 0) {
-      is_prepared_ = writer_->Prepare(static_cast<size_t>(budget / kUnitsPerItem + 1));
-      budget = 0;
+    if (!is_prepared_ && budget > kNoWork) {
+      is_prepared_ = writer_->Prepare(static_cast<size_t>(budget / tenants::kWorkOfEntry + 1));
+      budget = kNoWork;
     }
     return is_prepared_;
   }
 
   // Downloads are few, so a client that stops reading must not keep its place.
-  void SendChunk(int64_t& budget) {
+  void SendChunk(Work& budget) {
     etcdserverpb::SnapshotResponse response;
     *response.mutable_header() = header_;
     response.set_blob(writer_->Next(kChunkBytes));

@@ -14,7 +14,7 @@ void SetRates(const Traffic& traffic, double seconds, TrafficRates& rates) {
   rates.set_calls(static_cast<double>(traffic.calls) / seconds);
   rates.set_received_bytes(static_cast<double>(traffic.received_bytes) / seconds);
   rates.set_sent_bytes(static_cast<double>(traffic.sent_bytes) / seconds);
-  rates.set_work(static_cast<double>(traffic.work) / seconds);
+  rates.set_work(static_cast<double>(traffic.work.units()) / seconds);
 }
 
 void AddCostliest(const HeavyHitters& earlier, const HeavyHitters& later, double seconds,

@@ -10,6 +10,7 @@
 #include "kvorum/v1/diagnosis.pb.h"
 #include "server/base/time.h"
 #include "server/metadata/tenants/tenants_image.h"
+#include "server/metadata/tenants/work.h"
 
 namespace kvorum::etcd {
 
@@ -17,7 +18,7 @@ struct Traffic {
   int64_t calls = 0;
   int64_t received_bytes = 0;
   int64_t sent_bytes = 0;
-  int64_t work = 0;  // in the units of work.h
+  tenants::Work work = {};
 
   Traffic& operator+=(const Traffic& other);
 };
@@ -33,7 +34,7 @@ class HeavyHitters {
 
   struct Entry {
     Traffic traffic;
-    int64_t rank = 0;  // its work, and the rank of the entry that it has replaced
+    tenants::Work rank;  // its work, and the rank of the entry that it has replaced
   };
   using Entries = std::map<std::string, Entry, std::less<>>;
 

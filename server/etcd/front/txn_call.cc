@@ -76,7 +76,7 @@ class TxnCall final : public ScanCall {
       KVORUM_ASSIGN_OR_RETURN(items_, CheckTxnSize(message));
       KVORUM_RETURN_IF_ERROR(Charge({1, message.size() + items_ * kBytesPerItem}));
     }
-    if (std::cmp_less_equal(items_, config.slice / 2)) {
+    if (2 * items_ * tenants::kWorkOfItem <= config.slice) {
       KVORUM_RETURN_IF_ERROR(Decode(method(), message, config.max_txn_operations, request_));
       return Execute(message.size());
     }
@@ -133,7 +133,7 @@ class TxnCall final : public ScanCall {
     permitted.ok() ? BeginResponse() : Finish(permitted);
   }
 
-  absl::StatusOr<std::unique_ptr<Scan>> MakeScan(int64_t& budget) override {
+  absl::StatusOr<std::unique_ptr<Scan>> MakeScan(Work& budget) override {
     if (only_reads_) {
       tenants::WriteDecision decision =
           tenants::DecideTransaction(tenant(), request_.translated, /*slice=*/0);

@@ -55,9 +55,9 @@ void TxnResponse::ListReads(const pb::TxnRequest& txn, std::vector<Read>& reads)
   }
 }
 
-bool TxnResponse::Step(const tenants::Keyspace& keyspace, int64_t& budget) {
-  for (; scanned_ < scans_.size(); ++scanned_, --budget) {
-    if (budget <= 0 || !scans_[scanned_].Step(keyspace, budget)) {
+bool TxnResponse::Step(const tenants::Keyspace& keyspace, Work& budget) {
+  for (; scanned_ < scans_.size(); ++scanned_, budget -= tenants::kWorkOfItem) {
+    if (budget <= kNoWork || !scans_[scanned_].Step(keyspace, budget)) {
       return false;
     }
     scanned_bytes_ += scans_[scanned_].held_bytes();
@@ -70,7 +70,7 @@ bool TxnResponse::Step(const tenants::Keyspace& keyspace, int64_t& budget) {
   }
   KVORUM_CHECK(next_scan_ == scans_.size(), "a response has used {} of its {} reads", next_scan_,
                scans_.size());
-  budget -= operations_;
+  budget -= operations_ * tenants::kWorkOfItem;
   scans_ = std::vector<RangeScan>();
   scanned_bytes_ = 0;
   return true;

@@ -22,7 +22,7 @@ class TxnResponse final : public Scan {
   TxnResponse(const etcdserverpb::TxnRequest& txn, v1::TenantOutcome outcome,
               bool is_one_operation);
 
-  bool Step(const tenants::Keyspace& keyspace, int64_t& budget) override;
+  bool Step(const tenants::Keyspace& keyspace, Work& budget) override;
   size_t held_bytes() const override;
 
  private:

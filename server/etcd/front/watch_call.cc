@@ -28,12 +28,12 @@ class WatchCall final : public FrontCall {
         held_(*context().shared.watch_budget.Acquire({owner()}, {})),
         next_progress_(context().host.ReadClock().now + kProgressInterval) {}
 
-  void Step(int64_t& budget) override {
+  void Step(Work& budget) override {
     if (has_ended()) {
       EraseSome(budget);
       return;
     }
-    while (budget > 0 && sink().IsWritable()) {
+    while (budget > kNoWork && sink().IsWritable()) {
       if (events_.has_value()) {
         if (!ContinueEvents(budget)) {
           return;
@@ -79,7 +79,6 @@ class WatchCall final : public FrontCall {
   static constexpr int64_t kNoWatch = -1;
   static constexpr size_t kBytesPerWatch = 256;
   static constexpr size_t kBytesPerRequest = 64;
-  static constexpr int64_t kWorkOfAnswer = 4;
 
   // No answer may interrupt a response or its fragments, so requests wait for its end. They also
   // wait while the client does not read.
@@ -93,12 +92,12 @@ class WatchCall final : public FrontCall {
     return Charge({1, request_bytes_});
   }
 
-  absl::Status ExecuteQueued(int64_t& budget) {
+  absl::Status ExecuteQueued(Work& budget) {
     const std::string message = std::move(requests_.front());
     requests_.pop_front();
     request_bytes_ -= kBytesPerRequest + message.size();
     Charge({1, request_bytes_}).IgnoreError();
-    budget -= kWorkOfAnswer + tenants::WorkOfBytes(message.size());
+    budget -= tenants::kWorkOfEntry + tenants::WorkOfBytes(message.size());
     return Execute(message);
   }
 
@@ -120,10 +119,9 @@ class WatchCall final : public FrontCall {
 
   // Thousands of streams can end with one connection, so each erases only a few small watches here.
   void OnEnded() override {
-    constexpr int64_t kWorkAtEnd = 8;
     events_.reset();
     HoldResponse(0);
-    int64_t budget = kWorkAtEnd;
+    Work budget = tenants::kStreamEndAllowance;
     if (watches_.empty() || WorkOfErasing(watches_.begin()->second) <= budget) {
       EraseSome(budget);
     } else {
@@ -131,11 +129,11 @@ class WatchCall final : public FrontCall {
     }
   }
 
-  static int64_t WorkOfErasing(const Watch& watch) { return tenants::WorkOfBytes(BytesOf(watch)); }
+  static Work WorkOfErasing(const Watch& watch) { return tenants::WorkOfBytes(BytesOf(watch)); }
 
   // The scheduler keeps the call alive until all its watches are erased.
-  void EraseSome(int64_t& budget) {
-    while (budget > 0 && !watches_.empty()) {
+  void EraseSome(Work& budget) {
+    while (budget > kNoWork && !watches_.empty()) {
       budget -= WorkOfErasing(watches_.begin()->second);
       Erase(watches_.begin());
     }
@@ -279,7 +277,7 @@ class WatchCall final : public FrontCall {
 
   // Works on the response in progress. Returns false if the call has ended, or if it must wait for
   // the budget of responses, which the next tick checks again.
-  bool ContinueEvents(int64_t& budget) {
+  bool ContinueEvents(Work& budget) {
     KVORUM_CHECK(!marked_.empty(), "a response in progress has no marked watch");
     Watch& watch = *marked_.begin()->second;
     if (!events_->CanRead(keyspace())) {
@@ -306,7 +304,7 @@ class WatchCall final : public FrontCall {
   }
 
   // Sends the next part. Returns false if the budget of responses cannot hold it.
-  bool SendEvents(Watch& watch, int64_t& budget) {
+  bool SendEvents(Watch& watch, Work& budget) {
     std::string part;
     if (!has_begun_message_) {
       if (events_->size() > ResponseParts::kPartBytes &&
@@ -320,7 +318,7 @@ class WatchCall final : public FrontCall {
       sink().BeginMessage(part.size() + events_->size());
       has_begun_message_ = true;
       watch.has_sent_events = true;
-      budget -= kWorkOfAnswer;
+      budget -= tenants::kWorkOfEntry;
     }
     events_->TakePart(keyspace(), budget, part);
     if (!part.empty()) {
@@ -353,11 +351,11 @@ class WatchCall final : public FrontCall {
   }
 
   // Sends the periodic progress of the next watch. REQUIRES: the index is current.
-  void NotifyNext(int64_t& budget) {
+  void NotifyNext(Work& budget) {
     KVORUM_CHECK(context().watches.IsCurrent(grant().tenant),
                  "progress would overtake events of the tenant {}", grant().tenant);
     const auto next = watches_.lower_bound(*next_notified_);
-    --budget;
+    budget -= tenants::kWorkOfItem;
     if (next == watches_.end()) {
       next_notified_.reset();
       return;
@@ -367,7 +365,7 @@ class WatchCall final : public FrontCall {
     if (!std::exchange(watch.has_sent_events, false) && watch.wants_progress &&
         watch.state == Watch::State::kIdle && HasBegun(watch.start)) {
       Answer(ResponseFor(id));
-      budget -= kWorkOfAnswer;
+      budget -= tenants::kWorkOfEntry;
     }
   }
 

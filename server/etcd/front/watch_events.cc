@@ -7,7 +7,6 @@
 #include "server/etcd/front/response_parts.h"
 #include "server/etcd/front/wire.h"
 #include "server/metadata/tenants/range_reader.h"
-#include "server/metadata/tenants/work.h"
 
 namespace kvorum::etcd {
 namespace {
@@ -26,8 +25,9 @@ class EventFinder {
   }
 
   // Moves to the next event. Returns null at the end of the history or of `budget`.
-  const tenants::Change* Find(int64_t& budget) {
-    for (int64_t misses = 0, next_skip = 4; budget > 0 && at_ != keyspace_.changes().end();) {
+  const tenants::Change* Find(tenants::Work& budget) {
+    for (int64_t misses = 0, next_skip = 4;
+         budget > tenants::kNoWork && at_ != keyspace_.changes().end();) {
       budget -= tenants::WorkOfKey(at_->value.key());
       if (watch_.Matches(at_->value)) {
         return &at_->value;
@@ -35,7 +35,7 @@ class EventFinder {
       ++at_;
       if (++misses == next_skip) {
         next_skip *= 2;
-        Skip(kStepsOfOneKey + misses, budget);
+        Skip(tenants::kSkipAllowance + misses * tenants::kWorkOfItem, budget);
       }
     }
     return nullptr;
@@ -44,18 +44,16 @@ class EventFinder {
   void Pass() { ++at_; }
 
  private:
-  static constexpr int64_t kStepsOfOneKey = 24;
-
-  // Does nothing if the range's keys take more than `max_steps`.
-  void Skip(int64_t max_steps, int64_t& budget) {
+  // Does nothing if the range's keys take more than `allowance`.
+  void Skip(tenants::Work allowance, tenants::Work& budget) {
     const tenants::KeyRange range = watch_.range();
     tenants::RangeReader reader(keyspace_, range, place());
     tenants::Place next = tenants::Place::After(keyspace_.revision());
-    while (reader.steps() < max_steps && reader.Next()) {
+    while (reader.work() < allowance && reader.Next()) {
       next = std::min(next, reader.next_change().value_or(next));
     }
-    budget -= reader.steps();
-    if (reader.steps() < max_steps) {
+    budget -= reader.work();
+    if (reader.work() < allowance) {
       at_ = keyspace_.changes().lower_bound(next);
     }
   }
@@ -89,7 +87,7 @@ bool WatchEvents::IsFull(tenants::Revision revision, size_t bytes) const {
                                revisions_ >= kRevisionsPerResponse || size_ >= kBytesPerResponse);
 }
 
-bool WatchEvents::Measure(const tenants::Keyspace& keyspace, int64_t& budget) {
+bool WatchEvents::Measure(const tenants::Keyspace& keyspace, tenants::Work& budget) {
   KVORUM_CHECK(CanRead(keyspace), "the watch {} measures trimmed changes", watch_.serial);
   if (is_measured_) {
     return true;
@@ -116,7 +114,8 @@ bool WatchEvents::Measure(const tenants::Keyspace& keyspace, int64_t& budget) {
   return is_measured_;
 }
 
-void WatchEvents::TakePart(const tenants::Keyspace& keyspace, int64_t& budget, std::string& out) {
+void WatchEvents::TakePart(const tenants::Keyspace& keyspace, tenants::Work& budget,
+                           std::string& out) {
   KVORUM_CHECK(is_measured_ && CanRead(keyspace),
                "the watch {} sends unmeasured or trimmed changes", watch_.serial);
   size_ -= encoded_.size();

@@ -8,6 +8,7 @@
 #include "server/base/check.h"
 #include "server/etcd/front/watch.h"
 #include "server/metadata/tenants/keyspace.h"
+#include "server/metadata/tenants/work.h"
 
 namespace kvorum::etcd {
 
@@ -24,7 +25,7 @@ class WatchEvents {
   bool CanRead(const tenants::Keyspace& keyspace) const;
   // Works until `budget` is used up. Returns true once the response's end is known.
   // REQUIRES: CanRead(keyspace).
-  bool Measure(const tenants::Keyspace& keyspace, int64_t& budget);
+  bool Measure(const tenants::Keyspace& keyspace, tenants::Work& budget);
 
   // These require that the response is measured.
 
@@ -41,7 +42,7 @@ class WatchEvents {
   // Returns the encoded size of the events that have not been taken.
   size_t size() const { return size_; }
   // Appends the next events, which can be none if `budget` ends first. REQUIRES: CanRead(keyspace).
-  void TakePart(const tenants::Keyspace& keyspace, int64_t& budget, std::string& out);
+  void TakePart(const tenants::Keyspace& keyspace, tenants::Work& budget, std::string& out);
 
  private:
   // Returns true if the response must end before an event of `bytes` in `revision`.

@@ -76,11 +76,11 @@ class WatchIndex::OfTenant final : public Task, public std::enable_shared_from_t
     scheduler_.Add(id_, shared_from_this());
   }
 
-  void Step(int64_t& budget) override {
+  void Step(Work& budget) override {
     bool is_done = !gap_.has_value() || MarkBelowGap(budget);
     for (auto at = changes_.lower_bound(next_); is_done && at != changes_.end() && !empty(); ++at) {
       next_ = at->key;
-      is_done = budget > 0 && MarkMatching(at->value, budget);
+      is_done = budget > kNoWork && MarkMatching(at->value, budget);
     }
     if (is_done) {
       SkipToEnd();
@@ -120,9 +120,10 @@ class WatchIndex::OfTenant final : public Task, public std::enable_shared_from_t
   }
 
   // These two return false if the budget has ended first.
-  bool MarkBelowGap(int64_t& budget) {
-    for (auto at = watches_.lower_bound(Key(gap_->next_watch)); at != watches_.end(); --budget) {
-      if (budget <= 0) {
+  bool MarkBelowGap(Work& budget) {
+    for (auto at = watches_.lower_bound(Key(gap_->next_watch)); at != watches_.end();
+         budget -= tenants::kWorkOfItem) {
+      if (budget <= kNoWork) {
         gap_->next_watch = at->first;
         return false;
       }
@@ -132,9 +133,9 @@ class WatchIndex::OfTenant final : public Task, public std::enable_shared_from_t
     return true;
   }
 
-  bool MarkMatching(const tenants::Change& change, int64_t& budget) {
+  bool MarkMatching(const tenants::Change& change, Work& budget) {
     const std::string_view key = change.key();
-    --budget;
+    budget -= tenants::kWorkOfItem;
     for (const int kinds :
          {change.after ? kPutEvents : kDeletionEvents, kPutEvents | kDeletionEvents}) {
       at_ = kinds > at_.kinds ? Position{kinds} : at_;
@@ -149,7 +150,7 @@ class WatchIndex::OfTenant final : public Task, public std::enable_shared_from_t
           return false;
         }
         at_ = {kinds, at_.prefix_length + 1};
-        if (budget <= 0) {
+        if (budget <= kNoWork) {
           return false;
         }
       }
@@ -158,14 +159,14 @@ class WatchIndex::OfTenant final : public Task, public std::enable_shared_from_t
     return true;
   }
 
-  bool MarkWithPrefix(const tenants::Change& change, std::string_view prefix, int64_t& budget) {
+  bool MarkWithPrefix(const tenants::Change& change, std::string_view prefix, Work& budget) {
     budget -= tenants::WorkOfKey(prefix);
     for (auto at = watches_.lower_bound({at_.kinds, prefix, at_.serial});
          at != watches_.end() && at->first <= Key(at_.kinds, prefix, UINT64_MAX);) {
       const Watch& watch = *at->second;
       at_.serial = watch.serial + 1;
       at = watch.cursor <= next_ && watch.Matches(change) ? Mark(at, next_) : std::next(at);
-      if ((budget -= tenants::WorkOfKey(change.key())) <= 0) {
+      if ((budget -= tenants::WorkOfKey(change.key())) <= kNoWork) {
         return false;
       }
     }

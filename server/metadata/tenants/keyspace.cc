@@ -87,13 +87,13 @@ void Keyspace::Apply(const v1::TenantRevisionRecord& record, int32_t remaining,
 // Overlapping deletions count some keys twice here, but a slice never exceeds `slice` changes.
 int32_t Keyspace::RemainingAfterSlice(const v1::TenantRevisionRecord& record,
                                       RevisionProgress progress, int32_t slice) const {
-  int64_t budget = slice;
+  Work budget = slice * kWorkOfItem;
   int32_t remaining = record.change_count() - progress.changes;
   const auto take = [&](std::string_view key) {
     budget -= WorkOfKey(key);
     --remaining;
   };
-  for (int i = progress.operation; i < record.operations_size() && budget > 0; ++i) {
+  for (int i = progress.operation; i < record.operations_size() && budget > kNoWork; ++i) {
     const v1::TenantRevisionRecord::Operation& operation = record.operations(i);
     const KeyRange range{operation.key(), operation.range_end()};
     if (range.is_single()) {
@@ -101,13 +101,13 @@ int32_t Keyspace::RemainingAfterSlice(const v1::TenantRevisionRecord& record,
       continue;
     }
     for (auto at = keys_.lower_bound(range.key);
-         at != keys_.end() && range.Reaches(at->key) && budget > 0; ++at) {
+         at != keys_.end() && range.Reaches(at->key) && budget > kNoWork; ++at) {
       take(at->key);
     }
   }
   if (const Lease* lease =
           record.ended_lease() == 0 ? nullptr : leases_.Find(LeaseId(record.ended_lease()))) {
-    for (auto at = lease->keys.begin(); at != lease->keys.end() && budget > 0; ++at) {
+    for (auto at = lease->keys.begin(); at != lease->keys.end() && budget > kNoWork; ++at) {
       take(at->key);
     }
   }

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "server/base/check.h"
-#include "server/metadata/tenants/work.h"
 
 namespace kvorum::tenants {
 namespace {
@@ -12,8 +11,8 @@ constexpr Place kLastPlace{kMaxRevision, 0};
 
 // Moves `at` past the landmarks of `key` before `place`. Most keys have one, so it steps over a
 // few before it searches. Returns the work of the search.
-int64_t PassLandmarks(const Keyspace::Landmarks& landmarks, std::string_view key, Place place,
-                      Keyspace::Landmarks::const_iterator& at) {
+Work PassLandmarks(const Keyspace::Landmarks& landmarks, std::string_view key, Place place,
+                   Keyspace::Landmarks::const_iterator& at) {
   constexpr int kMaxPassed = 3;
   for (int passed = 0; at != landmarks.end() && at->key.second < place && at->key.first == key;
        ++at, ++passed) {
@@ -22,7 +21,7 @@ int64_t PassLandmarks(const Keyspace::Landmarks& landmarks, std::string_view key
       return WorkOfKey(key);
     }
   }
-  return 0;
+  return kNoWork;
 }
 
 }  // namespace
@@ -52,7 +51,7 @@ bool RangeReader::Next() {
   if (!range_.Reaches(key_)) {
     return false;
   }
-  steps_ += WorkOfKey(key_);
+  work_ += WorkOfKey(key_);
   version_ = nullptr;
   next_change_.reset();
   if (has_live && live_->key == key_) {
@@ -61,15 +60,15 @@ bool RangeReader::Next() {
   }
   if (has_landmark && landmark_->key.first == key_) {
     // The first later landmark is at most 16 changes away from the version that the place can see.
-    steps_ += PassLandmarks(landmarks, key_, place_, landmark_);
+    work_ += PassLandmarks(landmarks, key_, place_, landmark_);
     if (landmark_ != landmarks.end() && landmark_->key.first == key_) {
       version_ = &landmark_->value;
       next_change_ = landmark_->key.second;
       ++landmark_;
-      steps_ += PassLandmarks(landmarks, key_, kLastPlace, landmark_);
+      work_ += PassLandmarks(landmarks, key_, kLastPlace, landmark_);
     }
   }
-  for (; version_ != nullptr && version_->place() >= place_; ++steps_) {
+  for (; version_ != nullptr && version_->place() >= place_; work_ += kWorkOfItem) {
     next_change_ = version_->place();
     const Change* change = keyspace_.changes().Find(*next_change_);
     KVORUM_CHECK(change != nullptr, "a read at revision {} needs the trimmed revision {}",

@@ -1,12 +1,12 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "server/metadata/tenants/keyspace.h"
+#include "server/metadata/tenants/work.h"
 
 namespace kvorum::tenants {
 
@@ -30,8 +30,8 @@ class RangeReader {
   const KeyVersion* version() const { return version_; }
   // Returns the place of the key's first change at or after the place, if it has one.
   std::optional<Place> next_change() const { return next_change_; }
-  // Returns the work so far, in the units of work.h.
-  int64_t steps() const { return steps_; }
+  // Returns the work so far.
+  Work work() const { return work_; }
 
  private:
   const Keyspace& keyspace_;
@@ -42,7 +42,7 @@ class RangeReader {
   std::string_view key_;
   const KeyVersion* version_ = nullptr;
   std::optional<Place> next_change_;
-  int64_t steps_ = 0;
+  Work work_;
 };
 
 }  // namespace kvorum::tenants

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "server/metadata/tenants/range_reader.h"
-#include "server/metadata/tenants/work.h"
 
 namespace kvorum::tenants {
 
@@ -23,14 +22,14 @@ bool ReverseRangeReader::Next() {
     return false;
   }
   key_ = next;
-  steps_ += 2 * WorkOfKey(key_);
+  work_ += WorkOfSearch(key_);
   if (live != nullptr && live->key == key_ && live->value.place() < place_) {
     version_ = &live->value;
     return true;
   }
   RangeReader past(keyspace_, {key_, {}}, place_);
   version_ = past.Next() ? past.version() : nullptr;
-  steps_ += 2 * WorkOfKey(key_) + past.steps();
+  work_ += WorkOfSearch(key_) + past.work();
   return true;
 }
 

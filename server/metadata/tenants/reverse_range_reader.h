@@ -1,9 +1,9 @@
 #pragma once
 
-#include <cstdint>
 #include <string_view>
 
 #include "server/metadata/tenants/keyspace.h"
+#include "server/metadata/tenants/work.h"
 
 namespace kvorum::tenants {
 
@@ -22,8 +22,8 @@ class ReverseRangeReader {
   std::string_view key() const { return key_; }
   // Returns the version that the key had at the place, or null if it had none.
   const KeyVersion* version() const { return version_; }
-  // Returns the work so far, in the units of work.h.
-  int64_t steps() const { return steps_; }
+  // Returns the work so far.
+  Work work() const { return work_; }
 
  private:
   const Keyspace& keyspace_;
@@ -31,7 +31,7 @@ class ReverseRangeReader {
   const Place place_;
   std::string_view key_;
   const KeyVersion* version_ = nullptr;
-  int64_t steps_ = 0;
+  Work work_;
 };
 
 }  // namespace kvorum::tenants

@@ -151,7 +151,7 @@ void TenantsImage::Replay(const v1::TenantRecord& record, Offset offset) {
   settings->clear_trimmed();
   settings->clear_change();
   settings->clear_longest_lease_seconds();
-  applied_changes += tenants::WorkOfSettings(record);
+  applied_changes += tenants::CountItems(record);
   ChangeTenant(TenantId(record.id()), offset, [&](Tenant& tenant) {
     if (tenant.settings != nullptr) {
       Index(*tenant.settings, /*is_added=*/false);

@@ -110,19 +110,19 @@ bool IsClusterWide(const v1::TenantRecord& settings, const v1::TenantBinding& bi
          (settings.port() == kSharedPort || binding.principal() != kAnonymous);
 }
 
-int64_t WorkOfSettings(const v1::TenantRecord& settings) {
-  int64_t work = 1;
+int64_t CountItems(const v1::TenantRecord& settings) {
+  int64_t count = 1;
   for (const v1::TenantRole& role : settings.roles()) {
-    work += 1 + role.permissions_size();
+    count += 1 + role.permissions_size();
   }
   for (const v1::TenantBinding& binding : settings.bindings()) {
-    ++work;
+    ++count;
     for (const std::string& name : binding.roles()) {
       const v1::TenantRole* role = FindRole(settings, name);
-      work += 1 + (role == nullptr ? 0 : role->permissions_size());
+      count += 1 + (role == nullptr ? 0 : role->permissions_size());
     }
   }
-  return work;
+  return count;
 }
 
 }  // namespace kvorum::tenants

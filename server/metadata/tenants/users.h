@@ -80,7 +80,7 @@ inline const std::string& EtcdHashOf(const v1::TenantBinding::Password& password
 // Returns true if the cluster's index of principals has the binding.
 bool IsClusterWide(const v1::TenantRecord& settings, const v1::TenantBinding& binding);
 
-// Returns the cost of deciding or replaying a change of `settings`, as a number of changed keys.
-int64_t WorkOfSettings(const v1::TenantRecord& settings);
+// Returns the users, roles and permissions that a change of `settings` rebuilds.
+int64_t CountItems(const v1::TenantRecord& settings);
 
 }  // namespace kvorum::tenants

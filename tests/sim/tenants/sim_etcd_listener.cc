@@ -15,7 +15,7 @@ SimEtcdListener::SimEtcdListener(World& world, SimProcess& process, Random rando
       shared_({.node_id = process.machine().key().node_id,
                .generation = world.generation,
                .url = "",
-               .slice = world.options.etcd_slice}),
+               .slice = tenants::Work(world.options.etcd_slice)}),
       loop_count_(1 + random_.Below(3)),
       board_(loop_count_) {
   for (size_t index = 0; index < loop_count_; ++index) {

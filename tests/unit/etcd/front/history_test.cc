@@ -121,7 +121,7 @@ class HistoryTest : public TenantWorld, public ::testing::WithParamInterface<uin
     }
     const Revision revision = AnyRevision();
     etcd::RangeScan scan(request, {request.key(), request.range_end()}, Place::After(revision));
-    for (int64_t budget = 3; !scan.Step(keyspace(), budget); budget = 3) {
+    for (Work budget(3); !scan.Step(keyspace(), budget); budget = Work(3)) {
       if (random_.OneIn(1, 4)) {
         WriteAnything();
       }
@@ -154,11 +154,11 @@ class HistoryTest : public TenantWorld, public ::testing::WithParamInterface<uin
     for (Revision continued = Revision(0), covered = first;
          watch.cursor.revision <= keyspace().revision();) {
       etcd::WatchEvents found(watch, /*fragment_bytes=*/60, continued);
-      for (int64_t budget = 0; !found.Measure(keyspace(), budget = random_.Between(1, 12));) {
+      for (Work budget; !found.Measure(keyspace(), budget = Work(random_.Between(1, 12)));) {
       }
       std::string message;
-      for (int64_t budget = 0; found.size() > 0;) {
-        found.TakePart(keyspace(), budget = 1, message);
+      for (Work budget; found.size() > 0;) {
+        found.TakePart(keyspace(), budget = Work(1), message);
       }
       etcdserverpb::WatchResponse response;
       ASSERT_TRUE(response.ParseFromString(message));
@@ -188,14 +188,14 @@ class HistoryTest : public TenantWorld, public ::testing::WithParamInterface<uin
 
   // Reads all keys in small slices, and checks that none of them overruns its budget by much.
   Scanned ScanAll(const etcdserverpb::RangeRequest& request, Revision revision) {
-    constexpr int64_t kSlice = 10;
+    constexpr int64_t kTinySlice = 10;
     etcd::RangeScan scan(request, {"k", "l"}, Place::After(revision));
     Scanned result;
     for (bool is_done = false; !is_done;) {
-      int64_t budget = kSlice;
+      Work budget(kTinySlice);
       is_done = scan.Step(keyspace(), budget);
-      EXPECT_GT(budget, -kSlice);
-      result.work += kSlice - budget;
+      EXPECT_GT(budget.units(), -kTinySlice);
+      result.work += kTinySlice - budget.units();
     }
     std::string tail;
     scan.AppendTail(tail);
@@ -279,7 +279,7 @@ TEST_P(HistoryTest, APastReadOfAHotKeyTakesFewSteps) {
     RangeReader reader(keyspace(), {"hot", ""}, Place::After(revision));
     ASSERT_TRUE(reader.Next());
     EXPECT_EQ(reader.version()->value(), std::to_string(revision.value()));
-    EXPECT_LT(reader.steps(), 20);
+    EXPECT_LT(reader.work().units(), 20);
   }
 }
 

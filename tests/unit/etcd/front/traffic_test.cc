@@ -21,14 +21,14 @@ TEST(TrafficTest, APrefixHasAtMostTwoParts) {
 TEST(TrafficTest, ALateHeavyHitterDisplacesNamesInBoundedSpace) {
   HeavyHitters hitters;
   for (int i = 0; i < 10'000; ++i) {
-    hitters.Add(std::to_string(i), {.work = 10});
+    hitters.Add(std::to_string(i), {.work = tenants::Work(10)});
     if (i >= 5'000) {
-      hitters.Add("heavy", {.work = 2});
+      hitters.Add("heavy", {.work = tenants::Work(2)});
     }
   }
   EXPECT_EQ(hitters.entries().size(), HeavyHitters::kCapacity);
   ASSERT_TRUE(hitters.entries().contains("heavy"));
-  EXPECT_GT(hitters.entries().at("heavy").traffic.work, 9'000);
+  EXPECT_GT(hitters.entries().at("heavy").traffic.work.units(), 9'000);
 }
 
 TEST(TrafficTest, RatesCoverTheLastTwoWindows) {
@@ -42,9 +42,9 @@ TEST(TrafficTest, RatesCoverTheLastTwoWindows) {
     return traffic;
   };
   describe(0);
-  meter.Add(tenant, {"User:many", "host", "a/"}, {.calls = 40, .work = 40});
+  meter.Add(tenant, {"User:many", "host", "a/"}, {.calls = 40, .work = tenants::Work(40)});
   EXPECT_EQ(describe(5).total().calls(), 8);
-  meter.Add(tenant, {"User:costly", "host", "b/"}, {.calls = 8, .work = 80});
+  meter.Add(tenant, {"User:costly", "host", "b/"}, {.calls = 8, .work = tenants::Work(80)});
   const v1::TenantTraffic both = describe(8);
   EXPECT_EQ(both.total().calls(), 6);
   ASSERT_EQ(both.users_size(), 1);
