@@ -1,10 +1,9 @@
 #pragma once
 
-#include <deque>
 #include <functional>
-#include <map>
 #include <memory>
 
+#include "server/base/fair_queue.h"
 #include "server/base/mutex.h"
 #include "server/etcd/front/ports.h"
 
@@ -25,17 +24,10 @@ class BackgroundJobs {
   void Add(TenantId tenant, Job job) EXCLUDES_LOCK(mutex_);
 
  private:
-  struct Line {
-    std::deque<Job> jobs;
-    Duration used = {};
-  };
-
   void StartNext() REQUIRES_LOCK(mutex_);
 
   Mutex mutex_;
-  std::map<TenantId, Line> lines_ GUARDED_BY(mutex_);
-  // A new line starts here, so that idle time earns no credit.
-  Duration least_used_ GUARDED_BY(mutex_) = {};
+  FairQueue<TenantId, Job, Duration> jobs_ GUARDED_BY(mutex_);
   bool is_busy_ GUARDED_BY(mutex_) = false;
 };
 

@@ -1,10 +1,8 @@
 #pragma once
 
-#include <cstdint>
-#include <deque>
-#include <map>
 #include <memory>
 
+#include "server/base/fair_queue.h"
 #include "server/etcd/front/ports.h"
 #include "server/metadata/tenants/tenants_image.h"
 
@@ -25,8 +23,8 @@ class Task {
   bool is_scheduled_ = false;
 };
 
-// Runs tasks in slices. The tenants take turns, so one tenant's lists and watches delay another's
-// call by at most a slice.
+// Runs tasks in slices. The tenants get equal work, so one tenant's lists and watches delay
+// another's call by at most a slice.
 class Scheduler {
  public:
   explicit Scheduler(Work slice) : slice_(slice) {}
@@ -38,8 +36,7 @@ class Scheduler {
 
  private:
   const Work slice_;
-  std::map<TenantId, std::deque<std::shared_ptr<Task>>> queues_;  // without empty ones
-  TenantId last_{0};
+  FairQueue<TenantId, std::shared_ptr<Task>, Work> tasks_;
 };
 
 }  // namespace kvorum::etcd
