@@ -52,6 +52,7 @@ void TenantDuty::Stop() {
   leases_.Clear();
   upkeep_.Clear();
   senders_.clear();
+  writes_ = {};
   room_ = {};
   next_room_update_ = {};
 }
@@ -72,11 +73,10 @@ void TenantDuty::HandleWrites(Now now, const v1::ForwardWritesRequest& request,
   const DeferredReplies::Arrival arrival =
       replies_.Arrive(now.now + config_.default_command_timeout);
   v1::ForwardWritesResponse response;
-  Sender& sender = senders_[request.process()];
-  bool is_new = sender.batches.Admit(request.batch());
+  bool is_new = senders_[request.process()].Admit(request.batch());
   KVORUM_MUTANT(ForwardedBatchTwice, is_new = true);
   if (is_new) {
-    ExecuteBatch(now, request, sender, response);
+    ExecuteBatch(now, request, response);
   }
   response.set_end_offset(plan_.latest()->provenance().end_offset.value());
   KVORUM_MUTANT(TenantReplyAtOnce, return done(std::move(response)));
@@ -86,28 +86,29 @@ void TenantDuty::HandleWrites(Now now, const v1::ForwardWritesRequest& request,
   replies_.Send<v1::ForwardWritesResponse>(std::move(response), arrival, std::move(done));
 }
 
-void TenantDuty::ExecuteBatch(Now now, const v1::ForwardWritesRequest& request, Sender& sender,
+void TenantDuty::ExecuteBatch(Now now, const v1::ForwardWritesRequest& request,
                               v1::ForwardWritesResponse& response) {
   UpdateRoom(now.now);
   Execution execution{request, response, /*has_disk=*/plan_.log().CheckGrowth().ok()};
-  std::map<TenantId, std::vector<int>> by_tenant;
   for (int i = 0; i < request.writes_size(); ++i) {
-    by_tenant[TenantId(request.writes(i).tenant_id())].push_back(i);
+    writes_.Push(TenantId(request.writes(i).tenant_id()), i);
   }
-  const tenants::Work of_tenant = tenants::WritesAllowance(config_.tenant_slice);
-  tenants::Work total = 2 * of_tenant;
-  auto at = by_tenant.upper_bound(sender.last_tenant);
-  for (size_t left = by_tenant.size(); left > 0 && total > tenants::kNoWork; --left, ++at) {
-    at = at == by_tenant.end() ? by_tenant.begin() : at;
-    sender.last_tenant = at->first;
-    const tenants::Work end = std::max(total - of_tenant, tenants::kNoWork);
-    for (const int index : at->second) {
-      if (total <= end || MustWait(now, request.writes(index))) {
-        break;
-      }
-      total -= ExecuteWrite(now, index, execution);
+  std::vector<TenantId> waiting;  // they get no further turn until they are charged
+  for (tenants::Work budget = tenants::WritesAllowance(config_.tenant_slice);
+       budget > tenants::kNoWork && writes_.has_ready();) {
+    const auto [tenant, index] = writes_.Pop().value();
+    if (MustWait(now, request.writes(index))) {
+      waiting.push_back(tenant);
+      continue;
     }
+    const tenants::Work work = ExecuteWrite(now, index, execution);
+    writes_.Charge(tenant, work);
+    budget -= work;
   }
+  for (const TenantId tenant : waiting) {
+    writes_.Charge(tenant, tenants::kNoWork);
+  }
+  writes_.DropReady();
   plan_.Append(now, std::move(execution.small_writes));
 }
 

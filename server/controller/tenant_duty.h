@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "kvorum/v1/raft.pb.h"
+#include "server/base/fair_queue.h"
 #include "server/controller/audit_trail.h"
 #include "server/controller/deferred_replies.h"
 #include "server/controller/tenants/batch_window.h"
@@ -34,8 +35,8 @@ class TenantDuty final : public LeaderDuty {
              DeferredReplies& replies, AuditTrail& audit, Random& random);
 
   // Executes the batch in one step, unless it has arrived before or lies below its sender's window.
-  // Each tenant has a budget of work in it, and the batch has a total. The writes beyond those get
-  // no outcome, so the sender forwards them again.
+  // The tenants share its allowance of work equally. The writes beyond that get no outcome, so the
+  // sender forwards them again.
   // REQUIRES: this node is the active controller of the batch's epoch.
   void HandleWrites(Now now, const v1::ForwardWritesRequest& request,
                     Done<v1::ForwardWritesResponse> done);
@@ -71,11 +72,6 @@ class TenantDuty final : public LeaderDuty {
   TimePoint NextDeadline() const override;
 
  private:
-  struct Sender {
-    BatchWindow batches;
-    TenantId last_tenant{0};  // its next batch starts with the tenant after this one
-  };
-
   // The state of ExecuteBatch.
   struct Execution {
     const v1::ForwardWritesRequest& request;
@@ -86,7 +82,7 @@ class TenantDuty final : public LeaderDuty {
 
   // Does nothing if the last update is recent. The node's other timers call it often enough.
   void UpdateRoom(TimePoint now);
-  void ExecuteBatch(Now now, const v1::ForwardWritesRequest& request, Sender& sender,
+  void ExecuteBatch(Now now, const v1::ForwardWritesRequest& request,
                     v1::ForwardWritesResponse& response);
   // Returns true if the write must wait for an open revision or for a trim.
   bool MustWait(Now now, const v1::TenantWrite& write);
@@ -102,7 +98,9 @@ class TenantDuty final : public LeaderDuty {
   TimePoint next_room_update_;
   TenantLeases leases_;
   TenantUpkeep upkeep_;
-  std::map<uint64_t, Sender> senders_;  // by process, in this epoch
+  std::map<uint64_t, BatchWindow> senders_;  // by process, in this epoch
+  // The indexes of one batch's writes. Between batches, it remembers what each tenant has used.
+  FairQueue<TenantId, int, tenants::Work> writes_;
   std::map<std::string, int64_t> ca_expiries_ms_;
 };
 
