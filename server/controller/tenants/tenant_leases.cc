@@ -11,7 +11,6 @@
 namespace kvorum::controller {
 namespace {
 
-constexpr int kLeaseDeadlinesPerTurn = 5'000;
 // A lease cannot end while its tenant has an open revision.
 constexpr Duration kExpiryPause = std::chrono::milliseconds(100);
 
@@ -23,39 +22,35 @@ bool IsInService(const tenants::Tenant* tenant) {
 
 }  // namespace
 
+void TenantLeases::Restart(TenantId tenant) {
+  Expiries& expiries = expiries_[tenant];
+  expiries.is_restarting = true;
+  expiries.last_restarted.reset();
+  turns_.Schedule(tenant, TimePoint());
+}
+
 void TenantLeases::Drop(TenantId tenant) {
-  sweeps_.erase(tenant);
-  turns_.Remove(tenant);
+  turns_.Cancel(tenant);
   if (auto dropped = expiries_.extract(tenant)) {
     DiscardInBackground(std::move(dropped.mapped()));
   }
 }
 
 void TenantLeases::Clear() {
-  sweeps_.clear();
-  turns_ = {};
+  turns_.Clear();
   DiscardInBackground(std::exchange(expiries_, {}));
-}
-
-void TenantLeases::ScheduleTurn(TenantId id, const Expiries& expiries) {
-  const TimePoint turn = std::max(expiries.deadlines.Next(), expiries.paused_until);
-  if (turns_.Find(id) != turn) {
-    turns_.Set(id, turn);
-  }
 }
 
 void TenantLeases::Extend(TimePoint now, TenantId tenant, tenants::LeaseId lease,
                           int64_t ttl_seconds) {
   const Duration ttl = std::chrono::seconds(ttl_seconds);
-  Expiries& expiries = expiries_[tenant];
-  expiries.deadlines.Set(lease, now < kNever - ttl ? now + ttl : kNever);
-  ScheduleTurn(tenant, expiries);
+  const TimePoint deadline = now < kNever - ttl ? now + ttl : kNever;
+  expiries_[tenant].deadlines.Set(lease, deadline);
+  turns_.Schedule(tenant, deadline);
 }
 
 void TenantLeases::Forget(TenantId tenant, tenants::LeaseId lease) {
-  Expiries& expiries = expiries_[tenant];
-  expiries.deadlines.Remove(lease);
-  ScheduleTurn(tenant, expiries);
+  expiries_[tenant].deadlines.Remove(lease);
 }
 
 bool TenantLeases::Answer(TimePoint now, const v1::ReadBarrierRequest& request,
@@ -109,44 +104,36 @@ v1::LeaseAnswer TenantLeases::AnswerQuery(TimePoint now, const v1::LeaseQuery& q
   return answer;
 }
 
-void TenantLeases::Sweep(TimePoint now) {
-  for (int budget = kLeaseDeadlinesPerTurn; budget > 0 && !sweeps_.empty(); --budget) {
-    auto& [id, last] = *sweeps_.begin();
-    if (const tenants::Tenant* tenant = plan_.latest()->tenants().Find(id); IsInService(tenant)) {
-      const tenants::Keyspace::Leases& leases = tenant->keyspace.leases();
-      if (const auto next = last.has_value() ? leases.upper_bound(*last) : leases.begin();
-          next != leases.end()) {
-        Extend(now, id, next->key, next->value.ttl_seconds);
-        last = next->key;
-        continue;
-      }
+void TenantLeases::HandleTimer(Now now, const std::function<void(TenantId)>& on_written) {
+  turns_.Run(now.now, tenants::LeaderAllowance(slice_), [&](TenantId id, tenants::Work& budget) {
+    const tenants::Tenant* tenant = plan_.latest()->tenants().Find(id);
+    if (!IsInService(tenant)) {
+      Drop(id);
+    } else if (expiries_[id].is_restarting) {
+      ContinueRestart(now.now, *tenant, budget);
+    } else if (EndLeases(now, id, budget)) {
+      on_written(id);
     }
-    sweeps_.erase(sweeps_.begin());
-  }
+  });
 }
 
-void TenantLeases::HandleTimer(Now now, const std::function<void(TenantId)>& on_written) {
-  if (!sweeps_.empty()) {
-    Sweep(now.now);
-    return;
+void TenantLeases::ContinueRestart(TimePoint now, const tenants::Tenant& tenant,
+                                   tenants::Work& budget) {
+  Expiries& expiries = expiries_.at(tenant.id());
+  std::optional<tenants::LeaseId>& last = expiries.last_restarted;
+  const tenants::Keyspace::Leases& leases = tenant.keyspace.leases();
+  auto next = last.has_value() ? leases.upper_bound(*last) : leases.begin();
+  for (; next != leases.end() && budget > tenants::kNoWork; ++next) {
+    Extend(now, tenant.id(), next->key, next->value.ttl_seconds);
+    last = next->key;
+    budget -= tenants::kWorkOfChange;
   }
-  for (tenants::Work budget = tenants::LeaderAllowance(slice_); budget > tenants::kNoWork;) {
-    const std::optional<TenantId> id = turns_.FirstDue(now.now);
-    if (!id.has_value()) {
-      return;
-    }
-    if (!IsInService(plan_.latest()->tenants().Find(*id))) {
-      Drop(*id);
-    } else if (EndLeases(now, *id, budget)) {
-      on_written(*id);
-    }
-  }
+  expiries.is_restarting = next != leases.end();
+  turns_.Schedule(tenant.id(), expiries.is_restarting ? now : expiries.deadlines.Next());
 }
 
 bool TenantLeases::EndLeases(Now now, TenantId id, tenants::Work& budget) {
   Expiries& expiries = expiries_.at(id);
-  // The delay puts the tenant behind the others that are due.
-  expiries.paused_until = now.now + std::chrono::microseconds(1);
   bool has_written = false;
   while (budget > tenants::kNoWork) {
     const std::optional<tenants::LeaseId> due = expiries.deadlines.FirstDue(now.now);
@@ -155,8 +142,8 @@ bool TenantLeases::EndLeases(Now now, TenantId id, tenants::Work& budget) {
     }
     const tenants::Tenant* tenant = plan_.latest()->tenants().Find(id);
     if (tenant->open.has_value()) {
-      expiries.paused_until = now.now + kExpiryPause;
-      break;
+      turns_.Schedule(id, now.now + kExpiryPause);
+      return has_written;
     }
     expiries.deadlines.Remove(*due);
     budget -= tenants::kWorkOfSearch;
@@ -170,7 +157,7 @@ bool TenantLeases::EndLeases(Now now, TenantId id, tenants::Work& budget) {
       has_written = true;
     }
   }
-  ScheduleTurn(id, expiries);
+  turns_.Schedule(id, expiries.deadlines.Next());
   return has_written;
 }
 

@@ -9,6 +9,7 @@
 #include "kvorum/v1/raft.pb.h"
 #include "kvorum/v1/tenant_write.pb.h"
 #include "server/base/time.h"
+#include "server/controller/tenants/tenant_turns.h"
 #include "server/leader/deadlines.h"
 #include "server/leader/plan.h"
 #include "server/metadata/tenants/tenant.h"
@@ -24,7 +25,7 @@ class TenantLeases {
       : plan_(plan), generation_(generation), slice_(slice) {}
 
   // Gives all leases of the tenant their full time, in slices over the next turns.
-  void Restart(TenantId tenant) { sweeps_[tenant] = std::nullopt; }
+  void Restart(TenantId tenant);
   // Frees the deadlines of a tenant that no longer serves.
   void Drop(TenantId tenant);
   void Clear();
@@ -38,12 +39,13 @@ class TenantLeases {
 
   // Calls `on_written` with each tenant of which a lease has ended.
   void HandleTimer(Now now, const std::function<void(TenantId)>& on_written);
-  TimePoint NextDeadline() const { return sweeps_.empty() ? turns_.Next() : TimePoint(); }
+  TimePoint NextDeadline() const { return turns_.Next(); }
 
  private:
   struct Expiries {
     Deadlines<tenants::LeaseId> deadlines;
-    TimePoint paused_until;  // the tenant gets no turn before it
+    bool is_restarting = false;  // no lease ends meanwhile
+    std::optional<tenants::LeaseId> last_restarted;
   };
   // Whether a user may renew a lease. The check searches each of the user's ranges, so one request
   // repeats none.
@@ -51,17 +53,16 @@ class TenantLeases {
 
   v1::LeaseAnswer AnswerQuery(TimePoint now, const v1::LeaseQuery& query, Permits& permits,
                               bool& is_committed);
-  void Sweep(TimePoint now);
-  // Ends leases of the tenant until `budget` is spent. Returns true if it has appended a record.
+  // These two work until `budget` is spent, and schedule the tenant's next turn.
+  void ContinueRestart(TimePoint now, const tenants::Tenant& tenant, tenants::Work& budget);
+  // Returns true if it has appended a record.
   bool EndLeases(Now now, TenantId id, tenants::Work& budget);
-  void ScheduleTurn(TenantId id, const Expiries& expiries);
 
   Plan& plan_;
   const uint64_t generation_;
   const int32_t slice_;
   std::map<TenantId, Expiries> expiries_;  // of the tenants that serve or wait for their jump
-  Deadlines<TenantId> turns_;
-  std::map<TenantId, std::optional<tenants::LeaseId>> sweeps_;  // the last lease that was visited
+  TenantTurns turns_;
 };
 
 }  // namespace kvorum::controller

@@ -36,12 +36,6 @@ bool IsKept(const Keyspace& keyspace, Revision revision, int64_t kept_after_ms) 
 
 }  // namespace
 
-void TenantUpkeep::Note(TimePoint due, TenantId id) {
-  if (due < visits_.Find(id).value_or(kNever)) {
-    visits_.Set(id, due);
-  }
-}
-
 void TenantUpkeep::NoteWrite(TimePoint now, TenantId id) {
   const Tenant* tenant = plan_.latest()->tenants().Find(id);
   Note(tenant != nullptr && tenant->open.has_value() ? now : now + kVisitInterval, id);
@@ -55,48 +49,44 @@ void TenantUpkeep::AwaitLockHolders(TimePoint now, TenantId id, Duration wait) {
 void TenantUpkeep::Clear() {
   lock_waits_.clear();
   appended_end_ = Offset(0);
-  visits_ = {};
+  visits_.Clear();
   ages_.clear();
 }
 
 void TenantUpkeep::HandleTimer(Now now) {
-  if (IsAwaitingCommit()) {
-    return;
+  if (!IsAwaitingCommit()) {
+    visits_.Run(now.now, tenants::LeaderAllowance(slice_),
+                [&](TenantId id, tenants::Work& budget) { TakeTurn(now, id, budget); });
   }
-  for (tenants::Work budget = tenants::LeaderAllowance(slice_); budget > tenants::kNoWork;) {
-    const std::optional<TenantId> id = visits_.FirstDue(now.now);
-    if (!id.has_value()) {
+}
+
+void TenantUpkeep::TakeTurn(Now now, TenantId id, tenants::Work& budget) {
+  const Tenant* tenant = plan_.latest()->tenants().Find(id);
+  if (const auto wait = lock_waits_.find(id); wait != lock_waits_.end()) {
+    if (now.now < wait->second && tenant != nullptr && !tenant->Serves(generation_)) {
+      visits_.Schedule(id, wait->second);
       return;
     }
-    visits_.Remove(*id);
-    const Tenant* tenant = plan_.latest()->tenants().Find(*id);
-    if (const auto wait = lock_waits_.find(*id); wait != lock_waits_.end()) {
-      if (now.now < wait->second && tenant != nullptr && !tenant->Serves(generation_)) {
-        visits_.Set(*id, wait->second);
-        continue;
-      }
-      lock_waits_.erase(wait);
-    }
-    if (tenant == nullptr) {
-      ages_.erase(*id);
-      continue;
-    }
-    Ages& ages = ages_[*id];
-    if (std::optional<v1::MetadataRecord> record = Visit(now, *tenant, ages)) {
-      const int64_t before = plan_.latest()->tenants().applied_changes;
-      plan_.AppendBatch(now, {*std::move(record)});
-      budget -= tenants::kWorkOfBatch +
-                (plan_.latest()->tenants().applied_changes - before) * tenants::kWorkOfChange;
-      appended_end_ = plan_.latest()->provenance().end_offset;
-      // The delay puts the tenant behind the others that are due.
-      visits_.Set(*id, now.now + std::chrono::microseconds(1));
-    } else if (!ages.young.empty() ||
-               IsHeldUntilResume(*plan_.latest(), *tenant->settings, generation_)) {
-      visits_.Set(*id, now.now + kVisitInterval);
-    } else if (!tenant->keyspace.origins().empty() &&
-               tenant->keyspace.trimmed() < tenant->keyspace.compacted()) {
-      visits_.Set(*id, now.now + std::chrono::milliseconds(ExpiryIntervalMs(*tenant)));
-    }
+    lock_waits_.erase(wait);
+  }
+  if (tenant == nullptr) {
+    ages_.erase(id);
+    return;
+  }
+  Ages& ages = ages_[id];
+  if (std::optional<v1::MetadataRecord> record = Visit(now, *tenant, ages)) {
+    const int64_t before = plan_.latest()->tenants().applied_changes;
+    plan_.AppendBatch(now, {*std::move(record)});
+    budget -= tenants::kWorkOfBatch +
+              (plan_.latest()->tenants().applied_changes - before) * tenants::kWorkOfChange;
+    appended_end_ = plan_.latest()->provenance().end_offset;
+    visits_.Schedule(id, now.now);
+  } else if (!ages.young.empty() ||
+             IsHeldUntilResume(*plan_.latest(), *tenant->settings, generation_)) {
+    visits_.Schedule(id, now.now + kVisitInterval);
+  } else if (!tenant->keyspace.origins().empty() &&
+             tenant->keyspace.trimmed() < tenant->keyspace.compacted()) {
+    visits_.Schedule(id, now.now + std::chrono::milliseconds(ExpiryIntervalMs(*tenant)));
   }
 }
 

@@ -9,7 +9,7 @@
 
 #include "server/base/time.h"
 #include "server/controller/tenants/tenant_room.h"
-#include "server/leader/deadlines.h"
+#include "server/controller/tenants/tenant_turns.h"
 #include "server/leader/plan.h"
 #include "server/metadata/tenants/tenant.h"
 
@@ -34,8 +34,8 @@ class TenantUpkeep {
         generation_(generation),
         slice_(slice) {}
 
-  // Schedules a visit of the tenant, unless one is scheduled.
-  void Note(TimePoint due, TenantId id);
+  // Schedules a visit of the tenant, unless an earlier one is scheduled.
+  void Note(TimePoint due, TenantId id) { visits_.Schedule(id, due); }
   // Schedules the visit that a write of the tenant needs.
   void NoteWrite(TimePoint now, TenantId id);
   // Keeps the tenant from jumping and from being emptied for `wait`, which replaces an earlier one.
@@ -56,6 +56,7 @@ class TenantUpkeep {
     bool is_cutting = false;    // the history is on its way from the limit to 90% of it
   };
 
+  void TakeTurn(Now now, TenantId id, tenants::Work& budget);
   std::optional<v1::MetadataRecord> Visit(Now now, const tenants::Tenant& tenant, Ages& ages) const;
   std::optional<v1::MetadataRecord> Empty(const tenants::Tenant& tenant) const;
   bool IsAwaitingCommit() const { return plan_.committed_end() < appended_end_; }
@@ -74,7 +75,7 @@ class TenantUpkeep {
   const uint64_t generation_;
   const int32_t slice_;
   Offset appended_end_;
-  Deadlines<TenantId> visits_;
+  TenantTurns visits_;
   std::map<TenantId, Ages> ages_;
   std::map<TenantId, TimePoint> lock_waits_;
 };
