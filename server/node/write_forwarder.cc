@@ -3,42 +3,22 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/base/background_free.h"
 #include "server/base/errors.h"
 #include "server/base/mutants.h"
 #include "server/commands/tenants/tenant_ports.h"
 #include "server/controller/tenant_duty.h"
-#include "server/node/write_weight.h"
+#include "server/node/write_work.h"
 
 namespace kvorum {
 namespace {
 
 constexpr size_t kMaxBatchesInFlight = 4;
-// All bytes in this file are weights. See WeightOf.
-constexpr size_t kMaxForwardedBytes = size_t{4} << 20;  // of one batch
-constexpr int kMaxForwardedWrites = 1'000;              // of one batch
-// The log is a queue, so other tenants wait behind these bytes. More would not raise the rate,
-// because a follower fetches this much at a time.
-constexpr size_t kMaxTenantBytesInFlight = size_t{1} << 20;
-constexpr Duration kForwardingPause = std::chrono::milliseconds(10);
 // A batch whose calls fail is repeated after a quarter of its age, but at most after this time.
 constexpr Duration kMaxRepeatPause = std::chrono::milliseconds(250);
-// The log is contended for this long after two tenants have written.
-constexpr Duration kLogContentionTime = std::chrono::seconds(10);
-// A tenant then pauses for this multiple of its last round on each member, so that all members
-// together mostly have at most one of its rounds in the log.
-constexpr int kPausePerRound = 4;
-constexpr Duration kMaxYield = std::chrono::milliseconds(400);
 
 uint64_t ProcessNumberOf(uint64_t random, const v1::EtcdMemberRecord& member) {
   KVORUM_MUTANT(ProcessNumberReused, return static_cast<uint64_t>(member.node_id()));
   return random;
-}
-
-// Fails a write that was not sent. A whole queue of large transactions can end in one turn.
-void DropUnsent(ForwardedWrite& write) {
-  write.done(std::nullopt);
-  DiscardInBackground(std::move(write.write));
 }
 
 }  // namespace
@@ -58,9 +38,9 @@ void WriteForwarder::Submit(Now now, std::vector<ForwardedWrite> writes) {
     }
     const TenantId tenant(write.write.tenant_id());
     const tenants::Tenant* known = ports_.applier.image()->tenants().Find(tenant);
-    const size_t bytes = WeightOf(write.write, known == nullptr ? nullptr : &known->keyspace);
-    flows_[tenant].queued.push_back(
-        {std::move(write), tenant, bytes, now.now + ForwardedWrite::kTimeout});
+    const tenants::Work work =
+        WorkOfForwarding(write.write, known == nullptr ? nullptr : &known->keyspace);
+    queue_.Add({std::move(write), tenant, work, now.now + ForwardedWrite::kTimeout});
   }
 }
 
@@ -79,7 +59,7 @@ void WriteForwarder::Execute(Now now, const v1::ForwardWritesRequest& request, D
 
 void WriteForwarder::SettleTagged() {
   if (ports_.applier.TakeWriterChanges() > 0) {
-    contended_until_ = last_step_.now + kLogContentionTime;
+    queue_.OnContention(last_step_.now);
   }
   for (v1::TenantOutcome& outcome : ports_.applier.TakeOutcomes()) {
     if (const auto batch = batches_.find(outcome.batch()); batch != batches_.end()) {
@@ -102,7 +82,9 @@ void WriteForwarder::SettleBatch(Now now, Batch& batch) {
       const int index = result.outcome().index();
       Settle(batch, index, std::move(result));
     }
-    SlowDown(now, batch);
+    if (batch.unsettled > 0) {
+      queue_.SlowDown(now.now, batch.writes);
+    }
     Requeue(batch);
   } else if (applied_epoch > Epoch(batch.request->epoch())) {
     Requeue(batch);
@@ -121,18 +103,8 @@ void WriteForwarder::SettleBatch(Now now, Batch& batch) {
 void WriteForwarder::Settle(Batch& batch, int index, std::optional<v1::TenantWriteResult> result) {
   if (index >= 0 && std::cmp_less(index, batch.writes.size()) &&
       batch.writes[index].forwarded.done) {
-    Flow& flow = flows_.at(batch.writes[index].tenant);
-    ++flow.window;
-    YieldToOthers(flow, batch);
+    queue_.OnSettled(last_step_.now, batch.writes[index], last_step_.now - batch.filled_at);
     Take(batch, index).forwarded.done(std::move(result));
-  }
-}
-
-void WriteForwarder::YieldToOthers(Flow& flow, const Batch& finished) const {
-  const TimePoint now = last_step_.now;
-  if (now < contended_until_ && flow.bytes_in_flight >= kMaxTenantBytesInFlight &&
-      !flow.queued.empty()) {
-    flow.resume_at = now + std::min(kPausePerRound * (now - finished.filled_at), kMaxYield);
   }
 }
 
@@ -140,32 +112,7 @@ WriteForwarder::Write WriteForwarder::Take(Batch& batch, int index) {
   Write write = std::move(batch.writes[index]);
   batch.writes[index].forwarded.done = nullptr;
   --batch.unsettled;
-  Flow& flow = flows_.at(write.tenant);
-  --flow.writes_in_flight;
-  flow.bytes_in_flight -= write.bytes;
   return write;
-}
-
-void WriteForwarder::SlowDown(Now now, const Batch& batch) {
-  if (batch.unsettled == 0) {
-    return;
-  }
-  std::map<TenantId, std::pair<size_t, size_t>> counts;  // of the executed writes, and of all
-  for (const Write& write : batch.writes) {
-    auto& [executed, all] = counts[write.tenant];
-    executed += write.forwarded.done ? 0 : 1;
-    ++all;
-  }
-  for (const auto& [tenant, count] : counts) {
-    if (count.first < count.second) {
-      Flow& flow = flows_.at(tenant);
-      // Another tenant can use up one batch, so only a repeated refusal causes a pause.
-      if (count.first == 0 && flow.window == 1) {
-        flow.resume_at = now.now + kForwardingPause;
-      }
-      flow.window = std::max<size_t>(count.first, 1);
-    }
-  }
 }
 
 void WriteForwarder::Requeue(Batch& batch) {
@@ -173,20 +120,8 @@ void WriteForwarder::Requeue(Batch& batch) {
     if (batch.writes[i].forwarded.done) {
       Write write = Take(batch, i);
       write.forwarded.write = batch.request->writes(i);
-      std::deque<Write>& queue = flows_.at(write.tenant).queued;
-      const auto at = std::ranges::lower_bound(queue, write.deadline, {}, &Write::deadline);
-      queue.insert(at, std::move(write));
+      queue_.Return(std::move(write));
     }
-  }
-}
-
-void WriteForwarder::ExpireQueued(Now now) {
-  for (auto at = flows_.begin(); at != flows_.end();) {
-    std::deque<Write>& queue = at->second.queued;
-    for (; !queue.empty() && queue.front().deadline <= now.now; queue.pop_front()) {
-      DropUnsent(queue.front().forwarded);
-    }
-    at = queue.empty() && at->second.writes_in_flight == 0 ? flows_.erase(at) : std::next(at);
   }
 }
 
@@ -203,7 +138,7 @@ void WriteForwarder::OnSnapshotLoaded() {
 void WriteForwarder::Stop() {
   is_stopped_ = true;
   OnSnapshotLoaded();
-  ExpireQueued({kNever});
+  queue_.Expire(kNever);
 }
 
 // --- sending ---
@@ -220,7 +155,7 @@ void WriteForwarder::Step(Now now) {
     }
     at = batch.unsettled == 0 ? batches_.erase(at) : std::next(at);
   }
-  ExpireQueued(now);
+  queue_.Expire(now.now);
   MaybeRegister(now);
   while (NextBatch() <= now.now && !has_executed_locally_) {
     auto request = std::make_shared<v1::ForwardWritesRequest>();
@@ -249,20 +184,15 @@ void WriteForwarder::MaybeRegister(Now now) {
     std::vector<ForwardedWrite> writes(1);
     *writes[0].write.mutable_member() = member_;
     writes[0].done = [this](const auto&) {
-      next_registration_ = last_step_.now + 10 * kForwardingPause;
+      next_registration_ = last_step_.now + 10 * WriteQueue::kPause;
     };
     Submit(now, std::move(writes));
   }
 }
 
-TimePoint WriteForwarder::Flow::NextSend() const {
-  const bool may_send =
-      !queued.empty() && writes_in_flight < window && bytes_in_flight < kMaxTenantBytesInFlight;
-  return may_send ? resume_at : kNever;
-}
-
 TimePoint WriteForwarder::NextBatch() const {
-  if (flows_.empty() || !ports_.core.leader_id().has_value() ||
+  const TimePoint next = queue_.NextSend();
+  if (next == kNever || !ports_.core.leader_id().has_value() ||
       (ports_.core.is_leader() &&
        !(ports_.serving_state.CheckLeads("").ok() && ports_.accepts_commands()))) {
     return kNever;
@@ -270,46 +200,14 @@ TimePoint WriteForwarder::NextBatch() const {
   const auto in_flight = std::ranges::count_if(batches_, [this](const auto& entry) {
     return Epoch(entry.second.request->epoch()) == ports_.core.epoch();
   });
-  TimePoint next = kNever;
-  if (std::cmp_less(in_flight, kMaxBatchesInFlight)) {
-    for (const auto& [tenant, flow] : flows_) {
-      next = std::min(next, flow.NextSend());
-    }
-  }
-  return next;
+  return std::cmp_less(in_flight, kMaxBatchesInFlight) ? next : kNever;
 }
 
 bool WriteForwarder::Fill(Now now, v1::ForwardWritesRequest& request, Batch& batch) {
-  std::deque<std::pair<TenantId, Flow*>> turns;
-  for (auto& [tenant, flow] : flows_) {
-    turns.emplace_back(tenant, &flow);
-  }
-  std::ranges::rotate(turns, std::ranges::find_if(turns, [this](const auto& one) {
-                        return one.first > last_served_;
-                      }));
-  for (size_t bytes = 0; !turns.empty() && request.writes_size() < kMaxForwardedWrites;
-       turns.pop_front()) {
-    const auto [tenant, flow] = turns.front();
-    if (flow->NextSend() > now.now) {
-      continue;
-    }
-    Write& write = flow->queued.front();
-    if (bytes > 0 && bytes + write.bytes > kMaxForwardedBytes) {
-      break;
-    }
-    last_served_ = tenant;
-    if (write.forwarded.is_cancelled != nullptr && write.forwarded.is_cancelled->is_set()) {
-      DropUnsent(write.forwarded);
-    } else {
-      bytes += write.bytes;
-      ++flow->writes_in_flight;
-      flow->bytes_in_flight += write.bytes;
-      batch.first_deadline = std::min(batch.first_deadline, write.deadline);
-      *request.add_writes() = std::move(write.forwarded.write);
-      batch.writes.push_back(std::move(write));
-    }
-    flow->queued.pop_front();
-    turns.emplace_back(tenant, flow);
+  batch.writes = queue_.TakeBatch(now.now);
+  for (Write& write : batch.writes) {
+    batch.first_deadline = std::min(batch.first_deadline, write.deadline);
+    *request.add_writes() = std::move(write.forwarded.write);
   }
   batch.unsettled = batch.writes.size();
   return batch.unsettled > 0;
@@ -340,7 +238,7 @@ void WriteForwarder::Send(Now now, Batch& batch) {
     });
   };
   if (leader == nullptr || !ports_.transport.SendWrites(*leader, batch.request, done)) {
-    batch.send_at = now.now + kForwardingPause;
+    batch.send_at = now.now + WriteQueue::kPause;
   }
 }
 
@@ -361,7 +259,7 @@ void WriteForwarder::OnResponse(Now now, int64_t number,
     batch->second.first_deadline = now.now;
   } else {
     const Duration age = now.now - batch->second.filled_at;
-    batch->second.send_at = now.now + std::clamp(age / 4, kForwardingPause, kMaxRepeatPause);
+    batch->second.send_at = now.now + std::clamp(age / 4, WriteQueue::kPause, kMaxRepeatPause);
   }
 }
 
@@ -373,10 +271,7 @@ TimePoint WriteForwarder::NextDeadline() const {
                             ports_.applier.applied_end() >= Offset(batch.response->end_offset());
     next = std::min({next, batch.first_deadline, can_settle ? last_step_.now : batch.send_at});
   }
-  for (const auto& [tenant, flow] : flows_) {
-    next = std::min(next, flow.queued.empty() ? kNever : flow.queued.front().deadline);
-  }
-  return next;
+  return std::min(next, queue_.NextExpiry());
 }
 
 }  // namespace kvorum

@@ -2,7 +2,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -18,6 +17,7 @@
 #include "server/node/ports.h"
 #include "server/node/read_offsets.h"
 #include "server/node/serving_state.h"
+#include "server/node/write_queue.h"
 #include "server/raft/raft_core.h"
 
 namespace kvorum {
@@ -57,12 +57,7 @@ class WriteForwarder {
   void Stop();
 
  private:
-  struct Write {
-    ForwardedWrite forwarded;  // `done` is null once it is settled
-    TenantId tenant = kNoTenant;
-    size_t bytes = 0;
-    TimePoint deadline;
-  };
+  using Write = WriteQueue::Write;
   struct Batch {
     std::shared_ptr<const v1::ForwardWritesRequest> request;  // holds the writes' messages
     std::vector<Write> writes;
@@ -73,34 +68,16 @@ class WriteForwarder {
     std::optional<v1::ForwardWritesResponse> response;
   };
 
-  // A tenant's writes that wait or are in flight. If the leader leaves some of them unexecuted,
-  // fewer are sent at a time, so that they do not travel back and forth.
-  struct Flow {
-    std::deque<Write> queued;  // sorted by deadline
-    size_t writes_in_flight = 0;
-    size_t bytes_in_flight = 0;
-    size_t window = SIZE_MAX / 2;  // of writes in flight; it grows with each result
-    TimePoint resume_at;
-
-    // Returns when the next write may be sent, or kNever if that depends on an event.
-    TimePoint NextSend() const;
-  };
-
   void SettleTagged();
   void SettleBatch(Now now, Batch& batch);
   void Settle(Batch& batch, int index, std::optional<v1::TenantWriteResult> result);
-  // Pauses a flow whose backlog would keep the log full, if other tenants write too.
-  void YieldToOthers(Flow& flow, const Batch& finished) const;
   // Takes an unsettled write out of its batch.
-  Write Take(Batch& batch, int index);
+  static Write Take(Batch& batch, int index);
   void Requeue(Batch& batch);
-  // Narrows the flows of the tenants whose writes the leader has left unexecuted.
-  void SlowDown(Now now, const Batch& batch);
-  void ExpireQueued(Now now);
   void MaybeRegister(Now now);
   // Returns when the next batch may be sent, or kNever if that depends on an event.
   TimePoint NextBatch() const;
-  // Fills a batch from the tenants in turn. Returns false if no write may be sent.
+  // Returns false if no write may be sent.
   bool Fill(Now now, v1::ForwardWritesRequest& request, Batch& batch);
   void Send(Now now, Batch& batch);
   void OnResponse(Now now, int64_t number, absl::StatusOr<v1::ForwardWritesResponse> response);
@@ -108,12 +85,10 @@ class WriteForwarder {
   const Ports ports_;
   const uint64_t process_;
   const v1::EtcdMemberRecord member_;
-  std::map<TenantId, Flow> flows_;    // ExpireQueued removes the idle ones
+  WriteQueue queue_;
   std::map<int64_t, Batch> batches_;  // by number
-  TenantId last_served_{0};
   int64_t last_number_ = 0;
   TimePoint next_registration_;
-  TimePoint contended_until_ = TimePoint::min();
   Now last_step_;
   bool has_executed_locally_ = false;  // in this turn
   bool is_stopped_ = false;

@@ -92,7 +92,7 @@ ARROWS = {
                              "server/net/http/grpc_framing.h", f"{TEXT}/utf8.h", WIRE_FORMAT],
                             [r"<grpc"] + NO_ROCKSDB + NO_SPDLOG + NO_ASIO),
     "server/etcd/listener": (["server/base", "server/etcd/api", "server/etcd/gateway", "server/etcd/front",
-                              "server/metadata", "server/net/http", "server/node/write_weight.h", "server/runtime",
+                              "server/metadata", "server/net/http", "server/node/write_work.h", "server/runtime",
                               "server/security/port_certificates.h", TLS],
                              NO_IO_LIBRARIES + NO_ASIO),
     "server/offline": (["server/base", "server/config", "server/raft", "server/node", "storage", "storage/datadir",

@@ -1,14 +1,11 @@
 #include "server/etcd/listener/etcd_loop.h"
 
 #include "server/base/heartbeat.h"
-#include "server/node/write_weight.h"
+#include "server/node/write_work.h"
 #include "server/runtime/clock.h"
 
 namespace kvorum::etcd {
 namespace {
-
-// A turn of the node with more writes than this is too long to run on the etcd loop.
-constexpr size_t kMaxWeightOnLoop = size_t{128} << 10;
 
 RequestClass ClassOf(Method method) {
   switch (method) {
@@ -115,9 +112,9 @@ void EtcdLoop::RefreshNode(const Report& report) {
 void EtcdLoop::Write(std::vector<OutgoingWrite> writes) {
   std::vector<ForwardedWrite> forwarded;
   forwarded.reserve(writes.size());
-  size_t weight = 0;
+  Work work;
   for (OutgoingWrite& write : writes) {
-    weight += weight > kMaxWeightOnLoop ? 0 : WeightOf(write.write);
+    work += work > tenants::kBorrowedTurnAllowance ? kNoWork : WorkOfForwarding(write.write);
     forwarded.push_back({std::move(write.write), std::move(write.is_cancelled),
                          [this, id = write.id](std::optional<v1::TenantWriteResult> result) {
                            parts_.board.AddOutcome(index_, WriteFinished{id, std::move(result)});
@@ -125,7 +122,7 @@ void EtcdLoop::Write(std::vector<OutgoingWrite> writes) {
   }
   OnNode([forwarded = std::move(forwarded)](
              Node& node, Now now) mutable { node.forwarder().Submit(now, std::move(forwarded)); },
-         /*may_borrow=*/weight <= kMaxWeightOnLoop);
+         /*may_borrow=*/work <= tenants::kBorrowedTurnAllowance);
 }
 
 void EtcdLoop::SendBarrier(BarrierId id, v1::ReadBarrierRequest request) {

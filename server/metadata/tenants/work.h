@@ -91,6 +91,13 @@ inline constexpr Work kComparisonAllowance(100'000);
 inline constexpr Work kStreamEndAllowance = kWorkOfStep;
 // Looking for a watch's next event through the versions of its keys. It covers one key.
 inline constexpr Work kSkipAllowance(24);
+// A turn of the node with more writes than this is too long to run on an etcd loop.
+inline constexpr Work kBorrowedTurnAllowance = WorkOfBytes(size_t{128} << 10);
+// One batch of forwarded writes. It also bounds the batch's bytes.
+inline constexpr Work kBatchAllowance = WorkOfBytes(size_t{4} << 20);
+// One tenant's writes in flight from one member. The log is a queue, so other tenants wait behind
+// them. More would not raise the rate, because a follower fetches this much at a time.
+inline constexpr Work kInFlightAllowance = WorkOfBytes(size_t{1} << 20);
 
 // One step of the leader that changes `slice` keys.
 constexpr Work LeaderAllowance(int32_t slice) { return slice * kWorkOfChange; }
@@ -99,5 +106,6 @@ constexpr Work WritesAllowance(int32_t slice) { return LeaderAllowance(slice + s
 
 static_assert(kWorkOfItem < kWorkOfSearch && kWorkOfSearch < kWorkOfChange);
 static_assert(kWorkOfStep + kWorkOfEntry < kSlice, "a turn must be able to answer a call");
+static_assert(kInFlightAllowance < kBatchAllowance, "one tenant must not fill a batch");
 
 }  // namespace kvorum::tenants
