@@ -22,6 +22,9 @@ namespace kvorum::etcd {
 
 class FrontCall;
 
+// The tenant with which a call has started, and its serial number.
+using CallKey = std::pair<TenantId, uint64_t>;
+
 // One loop's counters for one tenant.
 struct TenantCounters {
   Traffic traffic;
@@ -51,7 +54,7 @@ struct Context {
   Access access{member};
   std::map<TenantId, TenantCounters> counters;
   TrafficMeter traffic;
-  std::map<uint64_t, FrontCall*> calls;  // the unfinished ones, by serial number
+  std::map<CallKey, FrontCall*> calls;  // the unfinished ones
   uint64_t last_serial = 0;
   Scheduler scheduler;
   WatchIndex watches{scheduler};

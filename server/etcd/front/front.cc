@@ -92,15 +92,29 @@ std::shared_ptr<Call> StartCall(Context& context, CallFactory make, const CallHe
   return make({context, head, std::move(grant), *std::move(lease), sink});
 }
 
-// Calls `visit` with each unfinished call. It may end any of them.
+// Calls `visit` with each unfinished call of the tenants that `is_wanted` accepts. It may end any
+// call.
+template <typename Visitor, typename Filter>
+void VisitCalls(Context& context, const Visitor& visit, const Filter& is_wanted) {
+  for (auto at = context.calls.begin(); at != context.calls.end();) {
+    CallKey key = at->first;
+    if (is_wanted(key.first)) {
+      const std::shared_ptr<FrontCall> call = at->second->shared_from_this();
+      visit(*call);
+    } else {
+      key.second = UINT64_MAX;
+    }
+    at = context.calls.upper_bound(key);
+  }
+}
+
 template <typename Visitor>
 void VisitCalls(Context& context, const Visitor& visit) {
-  for (auto at = context.calls.begin(); at != context.calls.end();) {
-    const uint64_t serial = at->first;
-    const std::shared_ptr<FrontCall> call = at->second->shared_from_this();
-    visit(*call);
-    at = context.calls.upper_bound(serial);
-  }
+  VisitCalls(context, visit, [](TenantId) { return true; });
+}
+
+bool HaveSameSettings(const tenants::Tenant* a, const tenants::Tenant* b) {
+  return a == nullptr || b == nullptr ? a == b : a->settings_hash == b->settings_hash;
 }
 
 }  // namespace
@@ -164,10 +178,16 @@ void Front::OnFacts(std::vector<Fact> facts) {
                           [](auto&) {}},
                fact);
   }
-  if (member.view.tenants->settings_hash != before.tenants->settings_hash ||
-      member.view.acls != before.acls || member.freshness.is_superseded != was_superseded) {
+  const bool concerns_all =
+      member.view.acls != before.acls || member.freshness.is_superseded != was_superseded;
+  if (concerns_all || member.view.tenants->settings_hash != before.tenants->settings_hash) {
     const TimePoint now = context_->host.ReadClock().now;
-    VisitCalls(*context_, [now](FrontCall& call) { call.Review(now); });
+    VisitCalls(
+        *context_, [now](FrontCall& call) { call.Review(now); },
+        [&](TenantId id) {
+          return concerns_all ||
+                 !HaveSameSettings(before.tenants->Find(id), member.view.tenants->Find(id));
+        });
   }
   if (member.view.tenants != before.tenants) {
     context_->watches.OnImage(*before.tenants, *member.view.tenants);

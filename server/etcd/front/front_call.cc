@@ -31,34 +31,35 @@ FrontCall::FrontCall(Start start)
       method_(start.head.method),
       requires_leader_(start.head.requires_leader),
       grant_(std::move(start.grant)),
-      serial_(++context_.last_serial),
+      key_(grant_.tenant, ++context_.last_serial),
       started_(context_.host.ReadClock().now),
       lease_(std::move(start.lease)),
       sink_(&start.sink),
       metered_(start.sink, traffic_) {
-  context_.calls.emplace_hint(context_.calls.end(), serial_, this);
+  context_.calls.emplace_hint(context_.calls.end(), key_, this);
 }
 
 FrontCall::~FrontCall() {
   if (!has_ended()) {
-    context_.calls.erase(serial_);
+    context_.calls.erase(key_);
   }
 }
 
 CallSink& FrontCall::sink() const {
-  KVORUM_CHECK(!has_ended(), "the call {} has ended", serial_);
+  KVORUM_CHECK(!has_ended(), "the call {} has ended", key_.second);
   return metered_;
 }
 
 const tenants::Tenant& FrontCall::tenant() const {
   const tenants::Tenant* found = context_.member.view.tenants->Find(grant_.tenant);
-  KVORUM_CHECK(found != nullptr, "the call {} has outlived the tenant {}", serial_, grant_.tenant);
+  KVORUM_CHECK(found != nullptr, "the call {} has outlived the tenant {}", key_.second,
+               grant_.tenant);
   return *found;
 }
 
 const tenants::User& FrontCall::user() const {
   const tenants::User* found = tenant().users->Find(grant_.principal);
-  KVORUM_CHECK(found != nullptr, "the call {} has outlived its user", serial_);
+  KVORUM_CHECK(found != nullptr, "the call {} has outlived its user", key_.second);
   return *found;
 }
 
@@ -221,7 +222,7 @@ void FrontCall::Finish(const absl::Status& status) {
 }
 
 void FrontCall::End(absl::StatusCode code) {
-  KVORUM_CHECK(!has_ended(), "the call {} ends twice", serial_);
+  KVORUM_CHECK(!has_ended(), "the call {} ends twice", key_.second);
   sink_ = nullptr;
   has_ended_.Set();
   if (write_cancelled_ != nullptr) {
@@ -230,7 +231,7 @@ void FrontCall::End(absl::StatusCode code) {
   if (jobs_cancelled_ != nullptr) {
     jobs_cancelled_->Set();
   }
-  context_.calls.erase(serial_);
+  context_.calls.erase(key_);
   context_.host.OnCallEnded(method_, code, context_.host.ReadClock().now - started_);
   if (!is_stepping_) {
     ReportTraffic();
@@ -240,7 +241,7 @@ void FrontCall::End(absl::StatusCode code) {
 
 void FrontCall::Detach() {
   lease_.Release();
-  context_.calls.erase(serial_);
+  context_.calls.erase(key_);
 }
 
 void FrontCall::Schedule() {

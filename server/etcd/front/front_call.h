@@ -140,7 +140,7 @@ class FrontCall : public Call, public Task, public std::enable_shared_from_this<
   const Method method_;
   const bool requires_leader_;
   Grant grant_;
-  const uint64_t serial_;
+  const CallKey key_;
   const TimePoint started_;
   Budget::Lease lease_;
   Budget::Lease response_lease_;
