@@ -60,6 +60,24 @@ WriteDecision DecideMember(const TenantsImage& image, const v1::EtcdMemberRecord
   return decision;
 }
 
+WriteDecision DecidePermitted(const MetadataImage& image, const Tenant& tenant, int32_t slice,
+                              const v1::TenantWrite& write) {
+  switch (write.command_case()) {
+    case v1::TenantWrite::kTransaction:
+      return DecideTransaction(tenant, write.transaction(), slice);
+    case v1::TenantWrite::kCompactRevision:
+      return DecideCompaction(tenant, Revision(write.compact_revision()));
+    case v1::TenantWrite::kGrant:
+      return DecideGrant(image, tenant, write.grant());
+    case v1::TenantWrite::kRevokeLease:
+      return DecideLeaseEnd(tenant, LeaseId(write.revoke_lease()), slice);
+    case v1::TenantWrite::kAuth:
+      return DecideAuthChange(image, tenant, write);
+    default:
+      return {v1::TENANT_ERROR_DENIED};
+  }
+}
+
 }  // namespace
 
 v1::TenantError CheckRevision(const Keyspace& keyspace, Revision revision) {
@@ -116,23 +134,15 @@ WriteDecision DecideWrite(const MetadataImage& image, uint64_t generation, int32
       error != v1::TENANT_ERROR_NONE) {
     return {error};
   }
-  if (!IsPermitted(*tenant->users->Find(write.principal()), tenant->keyspace, write)) {
-    return {v1::TENANT_ERROR_DENIED};
+  Work check;
+  if (!IsPermitted(*tenant->users->Find(write.principal()), tenant->keyspace, write, check)) {
+    return check > kComparisonAllowance
+               ? WriteDecision{v1::TENANT_ERROR_TOO_MANY_COMPARED_KEYS}
+               : WriteDecision{.error = v1::TENANT_ERROR_DENIED, .work = check};
   }
-  switch (write.command_case()) {
-    case v1::TenantWrite::kTransaction:
-      return DecideTransaction(*tenant, write.transaction(), slice);
-    case v1::TenantWrite::kCompactRevision:
-      return DecideCompaction(*tenant, Revision(write.compact_revision()));
-    case v1::TenantWrite::kGrant:
-      return DecideGrant(image, *tenant, write.grant());
-    case v1::TenantWrite::kRevokeLease:
-      return DecideLeaseEnd(*tenant, LeaseId(write.revoke_lease()), slice);
-    case v1::TenantWrite::kAuth:
-      return DecideAuthChange(image, *tenant, write);
-    default:
-      return {v1::TENANT_ERROR_DENIED};
-  }
+  WriteDecision decision = DecidePermitted(image, *tenant, slice, write);
+  decision.work += check;
+  return decision;
 }
 
 }  // namespace kvorum::tenants

@@ -128,7 +128,7 @@ class LeaseCall final : public ScanCall {
     return absl::OkStatus();
   }
 
-  absl::StatusOr<std::unique_ptr<Scan>> MakeScan(Work& /*budget*/) override {
+  absl::StatusOr<std::unique_ptr<Scan>> MakeScan(Work& budget) override {
     if (method() == Method::kLeaseLeases) {
       KVORUM_RETURN_IF_ERROR(CheckRead([](const tenants::KeySet& /*keys*/) { return true; }));
       std::unique_ptr<Scan> scan = ScanLeases(keyspace(), {tenant().users, &user().reads});
@@ -136,8 +136,10 @@ class LeaseCall final : public ScanCall {
       return scan;
     }
     if (question_.keys()) {
-      KVORUM_RETURN_IF_ERROR(CheckRead([this](const tenants::KeySet& keys) {
-        return tenants::CoversLease(keys, keyspace(), tenants::LeaseId(question_.id()));
+      KVORUM_RETURN_IF_ERROR(CheckRead([&](const tenants::KeySet& keys) {
+        const tenants::LeaseId id(question_.id());
+        budget -= tenants::WorkOfCovering(keys, keyspace().leases().Find(id));
+        return tenants::CoversLease(keys, keyspace(), id);
       }));
     }
     // The lease can have ended since the leader answered.

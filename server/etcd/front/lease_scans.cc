@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "etcd/rpc.pb.h"
+#include "server/metadata/tenants/permissions.h"
 
 namespace kvorum::etcd {
 namespace {
@@ -43,6 +44,7 @@ class LeasesScan final : public Scan {
 
   bool Step(const tenants::Keyspace& /*keyspace*/, Work& budget) override {
     for (; budget > kNoWork && next_ != leases_.end(); ++next_, budget -= tenants::kWorkOfItem) {
+      budget -= tenants::WorkOfCovering(*readable_, &next_->value);
       if (!readable_->CoversKeysOf(next_->value)) {
         refusal = Error::kPermissionDenied;
         return true;

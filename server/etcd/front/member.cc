@@ -87,9 +87,9 @@ absl::Status ToStatus(v1::TenantError error) {
     case v1::TENANT_ERROR_DUPLICATE_KEY:
       return ToStatus(Error::kDuplicateKey);
     case v1::TENANT_ERROR_TOO_MANY_COMPARED_KEYS:
-      return absl::InvalidArgumentError(
-          fmt::format("kvorum: one transaction can compare at most {} keys; use smaller ranges",
-                      tenants::kComparisonAllowance / tenants::kWorkOfItem));
+      return absl::InvalidArgumentError(fmt::format(
+          "kvorum: one transaction can compare at most {} keys; use smaller ranges or fewer leases",
+          tenants::kComparisonAllowance / tenants::kWorkOfItem));
     case v1::TENANT_ERROR_TOO_MANY_LEASES:
       return absl::ResourceExhaustedError(
           "kvorum: the tenant or the cluster has reached its limit of leases; revoke some, or run "

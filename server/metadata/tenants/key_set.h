@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <functional>
 #include <map>
 #include <string>
@@ -20,6 +21,7 @@ class KeySet {
   // REQUIRES: `range` is not empty.
   void Add(const KeyRange& range);
 
+  size_t range_count() const { return ends_.size(); }
   bool has_all_keys() const { return Covers(kAllKeys); }
   // As in etcd, an empty range is covered if its first key is.
   bool Covers(const KeyRange& range) const;

@@ -34,8 +34,19 @@ bool CoversChanges(const KeySet& permitted, const v1::TenantTransaction& transac
   return true;
 }
 
+bool CoversLeases(const KeySet& permitted, const Keyspace& keyspace,
+                  const std::set<LeaseId>& leases, Work& work) {
+  for (const LeaseId lease : leases) {
+    work += WorkOfCovering(permitted, keyspace.leases().Find(lease));
+  }
+  return work <= kComparisonAllowance && std::ranges::all_of(leases, [&](LeaseId lease) {
+           return CoversLease(permitted, keyspace, lease);
+         });
+}
+
 bool IsTransactionPermitted(const User& user, const Keyspace& keyspace,
-                            const v1::TenantWrite& write) {
+                            const v1::TenantWrite& write, Work& work) {
+  work += write.reads().ranges_size() * kWorkOfItem;
   if (!user.reads.has_all_keys() &&
       !(write.has_reads() && CoversReads(user.reads, write.reads()))) {
     return false;
@@ -46,8 +57,7 @@ bool IsTransactionPermitted(const User& user, const Keyspace& keyspace,
   // The end of a lease deletes its keys, so a user can share one only with keys that it may write.
   std::set<LeaseId> leases;
   return CoversChanges(user.writes, write.transaction(), leases) &&
-         std::ranges::all_of(
-             leases, [&](LeaseId lease) { return CoversLease(user.writes, keyspace, lease); });
+         CoversLeases(user.writes, keyspace, leases, work);
 }
 
 }  // namespace
@@ -85,16 +95,22 @@ bool CoversLease(const KeySet& permitted, const Keyspace& keyspace, LeaseId leas
   return found == nullptr || permitted.CoversKeysOf(*found);
 }
 
-bool IsPermitted(const User& user, const Keyspace& keyspace, const v1::TenantWrite& write) {
+Work WorkOfCovering(const KeySet& permitted, const Lease* lease) {
+  return std::min(permitted.range_count(), lease == nullptr ? 0 : lease->keys.size()) *
+         kWorkOfSearch;
+}
+
+bool IsPermitted(const User& user, const Keyspace& keyspace, const v1::TenantWrite& write,
+                 Work& work) {
   switch (write.command_case()) {
     case v1::TenantWrite::kTransaction:
-      return IsTransactionPermitted(user, keyspace, write);
+      return IsTransactionPermitted(user, keyspace, write, work);
     case v1::TenantWrite::kCompactRevision:
       return user.can_maintain() && user.writes.has_all_keys();
     case v1::TenantWrite::kGrant:
       return true;
     case v1::TenantWrite::kRevokeLease:
-      return CoversLease(user.writes, keyspace, LeaseId(write.revoke_lease()));
+      return CoversLeases(user.writes, keyspace, {LeaseId(write.revoke_lease())}, work);
     default:
       return user.is_root;
   }

@@ -6,6 +6,7 @@
 #include "kvorum/v1/tenant_write.pb.h"
 #include "server/metadata/acls/acls_image.h"
 #include "server/metadata/tenants/tenant.h"
+#include "server/metadata/tenants/work.h"
 
 // The checks of a tenant's permissions, which the members and the leader share.
 namespace kvorum::tenants {
@@ -38,8 +39,13 @@ v1::TenantError CheckForwarded(const AclsImage& acls, const Tenant* tenant, uint
 bool CoversReads(const KeySet& permitted, const v1::TenantReads& reads);
 // Returns true if the lease does not exist, or `permitted` has all its keys.
 bool CoversLease(const KeySet& permitted, const Keyspace& keyspace, LeaseId lease);
+// Returns the most work that CoversLease can take. `lease` can be null.
+Work WorkOfCovering(const KeySet& permitted, const Lease* lease);
 
 // Returns true if the user's roles allow `write`. As in etcd, both branches of a transaction count.
-bool IsPermitted(const User& user, const Keyspace& keyspace, const v1::TenantWrite& write);
+// Adds the work of the check to `work`. If that exceeds kComparisonAllowance, it returns false
+// without doing the work.
+bool IsPermitted(const User& user, const Keyspace& keyspace, const v1::TenantWrite& write,
+                 Work& work);
 
 }  // namespace kvorum::tenants

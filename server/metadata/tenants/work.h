@@ -85,7 +85,8 @@ inline constexpr Work kSlice(1'000);
 inline constexpr int kSlicesPerTurn = 4;
 // One page of `tenant history`, `usage` or `export`, which is built on the node loop.
 inline constexpr Work kPageAllowance = 5 * kSlice;
-// The comparisons of one transaction, which cannot be divided into slices.
+// The comparisons of one transaction, which cannot be divided into slices. The same again is for
+// checking that its user may write all keys of its leases.
 inline constexpr Work kComparisonAllowance(100'000);
 // Erasing the watches of one stream when it ends, because thousands can end with one connection.
 inline constexpr Work kStreamEndAllowance = kWorkOfStep;

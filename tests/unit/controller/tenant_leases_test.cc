@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "server/commands/tenants/tenant_writes.h"
 #include "tests/unit/controller/tenant_duty_fixture.h"
 
 namespace kvorum::controller {
@@ -64,6 +65,57 @@ TEST_F(TenantLeasesTest, RenewalsInOneRequestAreJudgedForTheirOwnUserAndLease) {
     EXPECT_EQ((*heard->reply)->leases(i).error(),
               i % 4 == 3 ? v1::TENANT_ERROR_DENIED : v1::TENANT_ERROR_NONE);
   }
+}
+
+// The user "user" may write the prefixes "100/" to "399/". Each of the leases 1 to 200 has a key in
+// every prefix, so checking one lease takes 300 searches.
+class ManyPermissionsTest : public TenantDutyFixture {
+ protected:
+  static constexpr int kPrefixes = 300;
+  static constexpr int kLeases = 200;
+
+  void SetUp() override {
+    log.space.memory_capacity = 0;
+    RunFor(seconds(1));
+    for (const v1::TenantWrite& write :
+         {AuthOf(Auth::KIND_ADD_ROLE, "", "role"), AuthOf(Auth::KIND_ADD_USER, "user"),
+          AuthOf(Auth::KIND_GRANT_ROLE, "user", "role")}) {
+      ASSERT_EQ(Write(write), v1::TENANT_ERROR_NONE);
+    }
+    for (int prefix = 100; prefix < 100 + kPrefixes; ++prefix) {
+      v1::TenantWrite grant =
+          AuthOf(Auth::KIND_GRANT_PERMISSION, "", "role", fmt::format("{}/", prefix));
+      grant.mutable_auth()->mutable_permission()->set_range_end(fmt::format("{}0", prefix));
+      ASSERT_EQ(Write(grant), v1::TENANT_ERROR_NONE);
+    }
+    for (int lease = 1; lease <= kLeases; ++lease) {
+      ASSERT_EQ(Write(GrantOf(lease)), v1::TENANT_ERROR_NONE);
+      v1::TenantWrite puts;
+      for (int prefix = 100; prefix < 100 + kPrefixes; ++prefix) {
+        puts.MergeFrom(PutOf(fmt::format("{}/{}", prefix, lease), 0, lease));
+      }
+      ASSERT_EQ(Write(puts), v1::TENANT_ERROR_NONE);
+    }
+  }
+
+  // Decides a transaction of that user with a put for each of the first `leases` leases.
+  tenants::WriteDecision DecidePuts(int leases) {
+    v1::TenantWrite write;
+    for (int lease = 1; lease <= leases; ++lease) {
+      write.MergeFrom(PutOf(fmt::format("100/{}", lease), 0, lease));
+    }
+    write.set_tenant_id(tenant().id().value());
+    write.set_principal("User:user");
+    write.mutable_reads();
+    return tenants::DecideWrite(*controller().latest(), tenant().settings->generation(), 0, write);
+  }
+};
+
+TEST_F(ManyPermissionsTest, ATransactionPaysForCheckingItsLeasesUpToALimit) {
+  const tenants::WriteDecision few = DecidePuts(10);
+  EXPECT_EQ(few.error, v1::TENANT_ERROR_NONE);
+  EXPECT_GT(few.work.units(), 10 * kPrefixes);
+  EXPECT_EQ(DecidePuts(kLeases).error, v1::TENANT_ERROR_TOO_MANY_COMPARED_KEYS);
 }
 
 }  // namespace
