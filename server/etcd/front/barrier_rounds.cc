@@ -1,11 +1,26 @@
 #include "server/etcd/front/barrier_rounds.h"
 
+#include <algorithm>
 #include <iterator>
+#include <ranges>
 #include <utility>
 
 #include "server/base/mutants.h"
 
 namespace kvorum::etcd {
+namespace {
+
+// Reads have no tenant here, because a round takes all of them.
+TenantId OwnerOfRequest(const BarrierRounds::Request& request) {
+  return request.lease.has_value() ? TenantId(request.lease->tenant_id()) : kNoTenant;
+}
+
+}  // namespace
+
+void BarrierRounds::Add(Request request) {
+  const TenantId owner = OwnerOfRequest(request);
+  unsent_.Push(owner, std::move(request));
+}
 
 void BarrierRounds::Flush() {
   if (rounds_.empty()) {
@@ -21,22 +36,29 @@ void BarrierRounds::Flush() {
   }
 }
 
+std::vector<BarrierRounds::Request> BarrierRounds::TakeUnsent() {
+  std::vector<Request> requests;
+  for (Work total; total < tenants::kRenewalsAllowance && unsent_.has_ready();) {
+    auto [tenant, request] = unsent_.Pop().value();
+    unsent_.Charge(tenant, request.work);
+    if (!request.is_cancelled->is_set()) {
+      total += request.work;
+      requests.push_back(std::move(request));
+    }
+  }
+  return requests;
+}
+
 void BarrierRounds::StartRound() {
-  constexpr int kMaxLeasesPerRound = 5'000;
-  if (is_paused_ || unsent_.empty()) {
+  if (is_paused_) {
     return;
   }
+  std::vector<Request> requests = TakeUnsent();
   v1::ReadBarrierRequest barrier;
-  std::vector<Request> requests;
-  for (; !unsent_.empty() && barrier.leases_size() < kMaxLeasesPerRound; unsent_.pop_front()) {
-    Request& request = unsent_.front();
-    if (request.is_cancelled->is_set()) {
-      continue;
-    }
+  for (const Request& request : requests) {
     if (request.lease.has_value()) {
       *barrier.add_leases() = *request.lease;
     }
-    requests.push_back(std::move(request));
   }
   if (!requests.empty()) {
     rounds_.emplace(++last_round_, Round{.requests = std::move(requests)});
@@ -67,9 +89,10 @@ void BarrierRounds::OnFinished(const BarrierFinished& finished, Offset applied) 
 
 void BarrierRounds::RetryFrom(uint64_t failed) {
   while (!rounds_.empty() && rounds_.rbegin()->first >= failed) {
-    std::vector<Request>& requests = rounds_.rbegin()->second.requests;
-    unsent_.insert(unsent_.begin(), std::make_move_iterator(requests.begin()),
-                   std::make_move_iterator(requests.end()));
+    for (Request& request : std::views::reverse(rounds_.rbegin()->second.requests)) {
+      const TenantId owner = OwnerOfRequest(request);
+      unsent_.PushFront(owner, std::move(request));
+    }
     rounds_.erase(std::prev(rounds_.end()));
   }
   if (!std::exchange(is_paused_, true)) {
@@ -82,9 +105,8 @@ void BarrierRounds::RetryFrom(uint64_t failed) {
 
 void BarrierRounds::Answer(std::vector<Request> requests, const v1::ReadBarrierResponse& response,
                            Offset applied) {
-  KVORUM_MUTANT(ReadJoinsEarlierRound,
-                for (; kind_ == BarrierKind::kRead && !unsent_.empty(); unsent_.pop_front())
-                    requests.push_back(std::move(unsent_.front())));
+  KVORUM_MUTANT(ReadJoinsEarlierRound, if (kind_ == BarrierKind::kRead) std::ranges::move(
+                                           TakeUnsent(), std::back_inserter(requests)));
   const Offset offset(response.read_offset());
   for (int i = 0; std::cmp_less(i, requests.size()); ++i) {
     Request& request = requests[i];

@@ -6,6 +6,7 @@
 #include "server/base/check.h"
 #include "server/base/status_macros.h"
 #include "server/etcd/api/errors.h"
+#include "server/metadata/tenants/permissions.h"
 #include "server/metadata/tenants/work.h"
 
 namespace kvorum::etcd {
@@ -278,8 +279,11 @@ void FrontCall::AskLease(tenants::LeaseId lease, bool renews,
   *query.mutable_route() = RouteOf(grant_);
   query.set_lease_id(lease.value());
   query.set_renews(renews);
+  const Work check =
+      renews ? tenants::WorkOfCovering(user().writes, keyspace().leases().Find(lease)) : kNoWork;
   context_.leases.Add({.is_cancelled = {shared_from_this(), &has_ended_},
                        .lease = std::move(query),
+                       .work = tenants::kWorkOfEntry + check,
                        .waits_for_image = !renews,
                        .done = std::move(then)});
   context_.RequestTurnEnd();

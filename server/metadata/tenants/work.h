@@ -88,6 +88,8 @@ inline constexpr Work kPageAllowance = 5 * kSlice;
 // The comparisons of one transaction, which cannot be divided into slices. The same again is for
 // checking that its user may write all keys of its leases.
 inline constexpr Work kComparisonAllowance(100'000);
+// One round of renewals from an etcd loop, which the leader answers in one step.
+inline constexpr Work kRenewalsAllowance = 20 * kSlice;
 // Erasing the watches of one stream when it ends, because thousands can end with one connection.
 inline constexpr Work kStreamEndAllowance = kWorkOfStep;
 // Looking for a watch's next event through the versions of its keys. It covers one key.
