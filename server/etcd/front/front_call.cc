@@ -138,7 +138,7 @@ void FrontCall::RunStep(Work& budget) {
 }
 
 void FrontCall::NoteKey(std::string_view key) {
-  const std::string_view prefix = TrafficPrefixOf(key);
+  const std::string_view prefix = tenants::TrafficPrefixOf(key);
   if (prefix_.has_value() && *prefix_ != prefix) {
     ReportTraffic();
   }

@@ -17,10 +17,11 @@ void SetRates(const Traffic& traffic, double seconds, TrafficRates& rates) {
   rates.set_work(static_cast<double>(traffic.work.units()) / seconds);
 }
 
-void AddCostliest(const HeavyHitters& earlier, const HeavyHitters& later, double seconds,
-                  size_t limit, google::protobuf::RepeatedPtrField<TrafficRates>& out) {
+void AddCostliest(const tenants::HeavyHitters& earlier, const tenants::HeavyHitters& later,
+                  double seconds, size_t limit,
+                  google::protobuf::RepeatedPtrField<TrafficRates>& out) {
   std::map<std::string_view, Traffic> sums;
-  for (const HeavyHitters* window : {&earlier, &later}) {
+  for (const tenants::HeavyHitters* window : {&earlier, &later}) {
     for (const auto& [name, entry] : window->entries()) {
       sums[name] += entry.traffic;
     }
@@ -36,40 +37,6 @@ void AddCostliest(const HeavyHitters& earlier, const HeavyHitters& later, double
 }
 
 }  // namespace
-
-Traffic& Traffic::operator+=(const Traffic& other) {
-  calls += other.calls;
-  received_bytes += other.received_bytes;
-  sent_bytes += other.sent_bytes;
-  work += other.work;
-  return *this;
-}
-
-std::string_view TrafficPrefixOf(std::string_view key) {
-  constexpr size_t kMaxPrefixBytes = 128;
-  key = key.substr(0, kMaxPrefixBytes);
-  const size_t first = key.find('/', 1);
-  if (first == std::string_view::npos) {
-    return key.substr(0, key.starts_with('/') ? 1 : 0);
-  }
-  const size_t second = key.find('/', first + 1);
-  return key.substr(0, (second == std::string_view::npos ? first : second) + 1);
-}
-
-void HeavyHitters::Add(std::string_view name, const Traffic& traffic) {
-  auto at = entries_.find(name);
-  if (at == entries_.end() && entries_.size() < kCapacity) {
-    at = entries_.emplace(name, Entry()).first;
-  } else if (at == entries_.end()) {
-    auto lowest = entries_.extract(
-        std::ranges::min_element(entries_, {}, [](const auto& one) { return one.second.rank; }));
-    lowest.key() = name;
-    lowest.mapped().traffic = {};
-    at = entries_.insert(std::move(lowest)).position;
-  }
-  at->second.traffic += traffic;
-  at->second.rank += traffic.work;
-}
 
 void TrafficMeter::Add(TenantId tenant, const Source& source, const Traffic& traffic) {
   Sums& sums = current_.by_tenant[tenant];

@@ -10,6 +10,9 @@
 namespace kvorum::etcd {
 namespace {
 
+using tenants::HeavyHitters;
+using tenants::TrafficPrefixOf;
+
 TEST(TrafficTest, APrefixHasAtMostTwoParts) {
   EXPECT_EQ(TrafficPrefixOf("/registry/pods/shop/web"), "/registry/pods/");
   EXPECT_EQ(TrafficPrefixOf("service/leader"), "service/");
