@@ -20,12 +20,9 @@ void BackgroundJobs::StartNext() {
     is_busy_ = true;
     Host& loop = *job.loop;
     loop.RunInBackground(std::move(job.work), [this, &loop, tenant, start = loop.ReadClock().now,
-                                               is_cancelled = std::move(job.is_cancelled),
                                                done = std::move(job.done)](bool result) {
       const Duration took = loop.ReadClock().now - start;
-      if (!is_cancelled->is_set()) {
-        done(result);
-      }
+      done(result, took);
       const MutexLock lock(mutex_);
       jobs_.Charge(tenant, took);
       is_busy_ = false;

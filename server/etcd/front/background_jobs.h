@@ -16,9 +16,10 @@ class BackgroundJobs {
   // No part of it may own a call, because any thread can destroy it.
   struct Job {
     Host* loop = nullptr;                            // runs `done`
-    std::shared_ptr<const OneWayFlag> is_cancelled;  // then the job is dropped
+    std::shared_ptr<const OneWayFlag> is_cancelled;  // then the job is not started
     std::function<bool()> work;
-    std::function<void(bool)> done;  // gets false if `work` has not run
+    // Gets the result, or false if `work` has not run, and the time that the job took.
+    std::function<void(bool, Duration)> done;
   };
 
   void Add(TenantId tenant, Job job) EXCLUDES_LOCK(mutex_);

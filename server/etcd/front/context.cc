@@ -21,6 +21,13 @@ void Context::RequestTurnEnd() {
   }
 }
 
+void Context::Charge(TenantId tenant, const tenants::Account::Source& source, const Traffic& used) {
+  if (tenant != kNoTenant && used.work > kNoWork) {
+    traffic.AccountOf(tenant).Charge(source, used);
+    counters[tenant].traffic += used;
+  }
+}
+
 void Context::EndTurn() {
   if (scheduler.Run(host)) {
     RequestTurnEnd();

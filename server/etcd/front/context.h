@@ -46,6 +46,8 @@ struct Context {
 
   // Makes sure that the turn ends soon, which sends the queued requests and runs scheduled calls.
   void RequestTurnEnd();
+  // Does nothing for kNoTenant.
+  void Charge(TenantId tenant, const tenants::Account::Source& source, const Traffic& used);
 
   SharedContext& shared;
   Host& host;
@@ -57,7 +59,7 @@ struct Context {
   std::map<CallKey, FrontCall*> calls;  // the unfinished ones
   uint64_t last_serial = 0;
   Scheduler scheduler;
-  WatchIndex watches{scheduler};
+  WatchIndex watches{scheduler, [this](TenantId id, Work work) { Charge(id, {}, {.work = work}); }};
   PendingWrites writes;
   BarrierRounds reads;
   BarrierRounds leases;

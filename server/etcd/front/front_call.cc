@@ -131,7 +131,7 @@ void FrontCall::RunStep(Work& budget) {
   is_stepping_ = true;
   Step(budget);
   is_stepping_ = false;
-  traffic_.work += before - budget;
+  traffic_.work += tenants::kWorkOfStep + before - budget;
   if (has_ended()) {
     ReportTraffic();
   }
@@ -150,8 +150,8 @@ void FrontCall::ReportTraffic() {
     return;
   }
   const std::string_view prefix = prefix_.has_value() ? *prefix_ : std::string_view();
-  context_.traffic.Add(grant_.tenant, {grant_.shown_name(), grant_.address, prefix}, traffic_);
-  context_.counters[grant_.tenant].traffic += std::exchange(traffic_, {});
+  context_.Charge(grant_.tenant, {grant_.shown_name(), grant_.address, prefix},
+                  std::exchange(traffic_, {}));
 }
 
 void FrontCall::OnCancel() {
@@ -290,12 +290,16 @@ void FrontCall::AskLease(tenants::LeaseId lease, bool renews,
 }
 
 // Another loop can be the last to hold the job, so it must not own the call.
-BackgroundJobs::Job FrontCall::MakeJob(std::function<bool()> work, std::function<void(bool)> then) {
+BackgroundJobs::Job FrontCall::MakeJob(TenantId tenant, std::function<bool()> work,
+                                       std::function<void(bool)> then) {
   if (jobs_cancelled_ == nullptr) {
     jobs_cancelled_ = std::make_shared<OneWayFlag>();
   }
   return {&context_.host, jobs_cancelled_, std::move(work),
-          [call = weak_from_this(), then = std::move(then)](bool result) {
+          [&context = context_, tenant, user = std::string(grant_.shown_name()),
+           address = grant_.address, call = weak_from_this(),
+           then = std::move(then)](bool result, Duration took) {
+            context.Charge(tenant, {user, address}, {.work = tenants::WorkOfTime(took)});
             if (const auto self = call.lock(); self != nullptr && !self->has_ended()) {
               then(result);
             }
@@ -307,11 +311,12 @@ void FrontCall::HashPassword(TenantId tenant, std::function<bool(PasswordVerifie
   auto hash = [verifier = context_.shared.verifier, work = std::move(work)] {
     return work(*verifier);
   };
-  context_.shared.hashing.Add(tenant, MakeJob(std::move(hash), std::move(then)));
+  context_.shared.hashing.Add(tenant, MakeJob(tenant, std::move(hash), std::move(then)));
 }
 
 void FrontCall::DecodeInBackground(std::function<bool()> work, std::function<void(bool)> then) {
-  context_.shared.decoding.Add(grant_.tenant, MakeJob(std::move(work), std::move(then)));
+  context_.shared.decoding.Add(grant_.tenant,
+                               MakeJob(grant_.tenant, std::move(work), std::move(then)));
 }
 
 // A client whose anonymous access has just ended must learn that it needs a login.

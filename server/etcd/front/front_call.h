@@ -131,7 +131,8 @@ class FrontCall : public Call, public Task, public std::enable_shared_from_this<
   void Detach();
 
  private:
-  BackgroundJobs::Job MakeJob(std::function<bool()> work, std::function<void(bool)> then);
+  BackgroundJobs::Job MakeJob(TenantId tenant, std::function<bool()> work,
+                              std::function<void(bool)> then);
   absl::Status ReviewAccess();
   absl::Status ExplainRefusal(v1::TenantError error) const;
   void End(absl::StatusCode code);

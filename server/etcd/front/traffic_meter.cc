@@ -38,14 +38,6 @@ void AddCostliest(const tenants::HeavyHitters& earlier, const tenants::HeavyHitt
 
 }  // namespace
 
-void TrafficMeter::Add(TenantId tenant, const Source& source, const Traffic& traffic) {
-  Sums& sums = current_.by_tenant[tenant];
-  sums.total += traffic;
-  sums.users.Add(source.user, traffic);
-  sums.addresses.Add(source.address, traffic);
-  sums.prefixes.Add(source.prefix, traffic);
-}
-
 void TrafficMeter::Advance(TimePoint now) {
   if (current_.start == kNever || now - current_.start >= kWindow) {
     previous_ = std::exchange(current_, {.start = now});
@@ -54,13 +46,13 @@ void TrafficMeter::Advance(TimePoint now) {
 
 void TrafficMeter::Describe(TimePoint now, TenantId tenant, size_t max_details,
                             v1::TenantTraffic& out) const {
-  const Sums none;
-  const auto sums_in = [&](const Window& window) -> const Sums& {
+  const tenants::Account none;
+  const auto sums_in = [&](const Window& window) -> const tenants::Account& {
     const auto found = window.by_tenant.find(tenant);
     return found == window.by_tenant.end() ? none : found->second;
   };
-  const Sums& earlier = sums_in(previous_);
-  const Sums& later = sums_in(current_);
+  const tenants::Account& earlier = sums_in(previous_);
+  const tenants::Account& later = sums_in(current_);
   const Duration span = now - std::min({now, previous_.start, current_.start});
   const double seconds = std::max(std::chrono::duration<double>(span).count(), 1.0);
   Traffic total = earlier.total;

@@ -37,7 +37,7 @@ std::string_view SharedPrefix(const tenants::KeyRange& range) {
 
 class WatchIndex::OfTenant final : public Task, public std::enable_shared_from_this<OfTenant> {
  public:
-  OfTenant(TenantId id, Scheduler& scheduler) : id_(id), scheduler_(scheduler) {}
+  OfTenant(TenantId id, WatchIndex& index) : id_(id), index_(index) {}
 
   bool empty() const { return watches_.empty(); }
   bool is_current() const { return empty() || next_.revision > revision_; }
@@ -73,19 +73,21 @@ class WatchIndex::OfTenant final : public Task, public std::enable_shared_from_t
       next_ = {keyspace.trimmed(), 0};
       at_ = {};
     }
-    scheduler_.Add(id_, shared_from_this());
+    index_.scheduler_.Add(id_, shared_from_this());
   }
 
   void Step(Work& budget) override {
+    const Work before = budget;
     bool is_done = !gap_.has_value() || MarkBelowGap(budget);
     for (auto at = changes_.lower_bound(next_); is_done && at != changes_.end() && !empty(); ++at) {
       next_ = at->key;
       is_done = budget > kNoWork && MarkMatching(at->value, budget);
     }
+    index_.charge_(id_, before - budget);
     if (is_done) {
       SkipToEnd();
     } else {
-      scheduler_.Add(id_, shared_from_this());
+      index_.scheduler_.Add(id_, shared_from_this());
     }
   }
 
@@ -193,7 +195,7 @@ class WatchIndex::OfTenant final : public Task, public std::enable_shared_from_t
   }
 
   const TenantId id_;
-  Scheduler& scheduler_;
+  WatchIndex& index_;
   Watches watches_;
   std::map<std::pair<int, size_t>, size_t> prefix_lengths_;  // the number of watches, by kinds too
   tenants::Revision revision_{0};                            // of the newest image
@@ -209,7 +211,7 @@ void WatchIndex::Add(TenantId tenant, tenants::Revision revision, Watch& watch) 
                watch.cursor.revision, revision);
   std::shared_ptr<OfTenant>& idle = tenants_[tenant];
   if (idle == nullptr) {
-    idle = std::make_shared<OfTenant>(tenant, scheduler_);
+    idle = std::make_shared<OfTenant>(tenant, *this);
   }
   idle->Add(revision, watch);
 }

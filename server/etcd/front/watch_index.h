@@ -1,7 +1,9 @@
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
+#include <utility>
 
 #include "server/etcd/front/scheduler.h"
 #include "server/etcd/front/watch.h"
@@ -14,7 +16,11 @@ namespace kvorum::etcd {
 // nothing. A marked watch leaves the index until it has caught up. Marking is a task of the tenant.
 class WatchIndex {
  public:
-  explicit WatchIndex(Scheduler& scheduler) : scheduler_(scheduler) {}
+  using Charge = std::function<void(TenantId, Work)>;
+
+  // `charge` gets the work of the marking.
+  WatchIndex(Scheduler& scheduler, Charge charge)
+      : scheduler_(scheduler), charge_(std::move(charge)) {}
 
   // REQUIRES: the watch has sent every event up to `revision`, which is the newest image's.
   void Add(TenantId tenant, tenants::Revision revision, Watch& watch);
@@ -29,6 +35,7 @@ class WatchIndex {
   class OfTenant;
 
   Scheduler& scheduler_;
+  const Charge charge_;
   std::map<TenantId, std::shared_ptr<OfTenant>> tenants_;
 };
 

@@ -39,4 +39,21 @@ void HeavyHitters::Add(std::string_view name, const Traffic& traffic) {
   at->second.rank += traffic.work;
 }
 
+void Account::Charge(const Source& source, const Traffic& traffic) {
+  total += traffic;
+  users.Add(source.user, traffic);
+  addresses.Add(source.address, traffic);
+  prefixes.Add(source.prefix, traffic);
+}
+
+Account& Account::operator+=(const Account& other) {
+  total += other.total;
+  for (const auto list : {&Account::users, &Account::addresses, &Account::prefixes}) {
+    for (const auto& [name, entry] : (other.*list).entries()) {
+      (this->*list).Add(name, entry.traffic);
+    }
+  }
+  return *this;
+}
+
 }  // namespace kvorum::tenants

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "server/metadata/tenants/tenants_image.h"
 #include "server/metadata/tenants/work.h"
 
 namespace kvorum::tenants {
@@ -41,5 +42,26 @@ class HeavyHitters {
  private:
   Entries entries_;
 };
+
+// The traffic and work that one tenant has caused, and its costliest sources. Plain value.
+struct Account {
+  // A part is empty if it is unknown, as for the work that the leader starts itself.
+  struct Source {
+    std::string_view user = {};
+    std::string_view address = {};
+    std::string_view prefix = {};
+  };
+
+  void Charge(const Source& source, const Traffic& traffic);
+  Account& operator+=(const Account& other);
+
+  Traffic total;
+  HeavyHitters users;
+  HeavyHitters addresses;
+  HeavyHitters prefixes;
+};
+
+// Each loop charges its own, because it takes no lock. It has no idle tenants.
+using Accounts = std::map<TenantId, Account>;
 
 }  // namespace kvorum::tenants

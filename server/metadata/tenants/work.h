@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <compare>
 #include <concepts>
 #include <cstddef>
@@ -77,6 +78,9 @@ constexpr Work WorkOfRequest(size_t bytes) { return kWorkOfCall + 4 * WorkOfByte
 
 // Describing a change in `tenant history`, with its caller.
 constexpr Work WorkOfListing(std::string_view key) { return 2 * kWorkOfEntry + WorkOfKey(key); }
+
+// A job that can only be timed, such as hashing a password.
+constexpr Work WorkOfTime(std::chrono::nanoseconds time) { return Work(time.count() / 500); }
 
 // --- Allowances ---
 

@@ -45,9 +45,11 @@ TEST(TrafficTest, RatesCoverTheLastTwoWindows) {
     return traffic;
   };
   describe(0);
-  meter.Add(tenant, {"User:many", "host", "a/"}, {.calls = 40, .work = tenants::Work(40)});
+  meter.AccountOf(tenant).Charge({"User:many", "host", "a/"},
+                                 {.calls = 40, .work = tenants::Work(40)});
   EXPECT_EQ(describe(5).total().calls(), 8);
-  meter.Add(tenant, {"User:costly", "host", "b/"}, {.calls = 8, .work = tenants::Work(80)});
+  meter.AccountOf(tenant).Charge({"User:costly", "host", "b/"},
+                                 {.calls = 8, .work = tenants::Work(80)});
   const v1::TenantTraffic both = describe(8);
   EXPECT_EQ(both.total().calls(), 6);
   ASSERT_EQ(both.users_size(), 1);
