@@ -22,6 +22,32 @@ const v1::ImportTenantRequest* FindImportBegin(const CommandRequest& command) {
   return request != nullptr && request->has_begin() ? request : nullptr;
 }
 
+std::string_view CallerOf(const v1::TenantWrite& write) {
+  return write.certificate().empty() ? write.principal() : write.certificate();
+}
+
+// Names the same prefix as the member that has received the write.
+tenants::Account::Source SourceOf(const v1::TenantWrite& write) {
+  const v1::TenantTransaction& transaction = write.transaction();
+  std::string_view key;
+  if (!transaction.comparisons().empty()) {
+    key = transaction.comparisons(0).key();
+  } else if (!transaction.success().empty()) {
+    const v1::TenantTransaction::Operation& first = transaction.success(0);
+    key = first.has_put() ? first.put().key() : first.deletion().key();
+  }
+  return {CallerOf(write), write.address(), tenants::TrafficPrefixOf(key)};
+}
+
+// Returns the work of a record of an import or an undo.
+tenants::Work WorkOfRecord(const v1::MetadataRecord& record) {
+  const v1::TenantContentRecord& content = record.tenant_content();
+  const int changes =
+      content.keys_size() + content.leases_size() + record.tenant_revision().change_count();
+  return tenants::kWorkOfBatch + changes * tenants::kWorkOfChange +
+         tenants::WorkOfRequest(record.ByteSizeLong());
+}
+
 }  // namespace
 
 TenantDuty::TenantDuty(const ControllerConfig& config, uint64_t generation, Plan& plan,
@@ -31,8 +57,9 @@ TenantDuty::TenantDuty(const ControllerConfig& config, uint64_t generation, Plan
       plan_(plan),
       replies_(replies),
       audit_(audit),
-      leases_(plan, generation, config.tenant_slice),
-      upkeep_(plan, room_, random, generation, config.tenant_slice, config.policy.secure_bytes) {}
+      leases_(plan, accounts_, generation, config.tenant_slice),
+      upkeep_(plan, room_, accounts_, random, generation, config.tenant_slice,
+              config.policy.secure_bytes) {}
 
 void TenantDuty::Start(TimePoint now) {
   for (const auto& [id, tenant] : plan_.latest()->tenants().by_id) {
@@ -62,6 +89,10 @@ void TenantDuty::UpdateRoom(TimePoint now) {
     return;
   }
   next_room_update_ = now + TenantUpkeep::kVisitInterval;
+  // A controller without an etcd listener never takes the accounts.
+  std::erase_if(accounts_, [this](const auto& entry) {
+    return plan_.latest()->tenants().Find(entry.first) == nullptr;
+  });
   room_.ExpireReservations(now, plan_.latest()->tenants());
   for (const TenantId id : room_.Update(*plan_.latest(), plan_.log().room())) {
     upkeep_.Note(now, id);
@@ -103,6 +134,7 @@ void TenantDuty::ExecuteBatch(Now now, const v1::ForwardWritesRequest& request,
     }
     const tenants::Work work = ExecuteWrite(now, index, execution);
     writes_.Charge(tenant, work);
+    accounts_[tenant].Charge(SourceOf(request.writes(index)), {.work = work});
     budget -= work;
   }
   for (const TenantId tenant : waiting) {
@@ -153,9 +185,7 @@ tenants::Work TenantDuty::ExecuteWrite(Now now, int index, Execution& execution)
   } else if (write.has_revoke_lease()) {
     leases_.Forget(TenantId(write.tenant_id()), tenants::LeaseId(write.revoke_lease()));
   }
-  tenants::AddOrigin(now.wall_ms,
-                     write.certificate().empty() ? write.principal() : write.certificate(),
-                     write.address(), decision.record);
+  tenants::AddOrigin(now.wall_ms, CallerOf(write), write.address(), decision.record);
   std::vector<v1::MetadataRecord> records(2);
   records[0] = std::move(decision.record);
   records[1] = MakeTenantOutcomeRecord(std::move(decision.outcome));
@@ -217,10 +247,14 @@ absl::Status TenantDuty::Admit(Now now, const CommandRequest& command,
 void TenantDuty::BeforeAppend(Now now, const CommandRequest& command,
                               const std::vector<v1::MetadataRecord>& records) {
   if (!records.empty() && records.front().has_tenant_revision()) {
-    upkeep_.NoteWrite(now.now, TenantId(records.front().tenant_revision().tenant_id()));
+    const TenantId id(records.front().tenant_revision().tenant_id());
+    upkeep_.NoteWrite(now.now, id);
+    accounts_[id].Charge({}, {.work = WorkOfRecord(records.front())});
   }
   if (!records.empty() && records.front().has_tenant_content()) {
-    room_.ExtendReservation(now.now, TenantId(records.front().tenant_content().tenant_id()));
+    const TenantId id(records.front().tenant_content().tenant_id());
+    room_.ExtendReservation(now.now, id);
+    accounts_[id].Charge({}, {.work = WorkOfRecord(records.front())});
   }
   if (const auto* close = std::get_if<v1::CloseSessionRequest>(&command);
       close != nullptr && close->lost_sessions()) {

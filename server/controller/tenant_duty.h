@@ -19,6 +19,7 @@
 #include "server/controller/tenants/tenant_upkeep.h"
 #include "server/leader/leader_duty.h"
 #include "server/leader/plan.h"
+#include "server/metadata/tenants/account.h"
 #include "server/metadata/tenants/work.h"
 
 namespace kvorum::controller {
@@ -64,6 +65,9 @@ class TenantDuty final : public LeaderDuty {
     ca_expiries_ms_ = std::move(expiries_ms);
   }
 
+  // Returns the work that this leader has done for each tenant since the last call.
+  tenants::Accounts TakeAccounts() { return std::exchange(accounts_, {}); }
+
   void Start(TimePoint now) override;
   void Stop() override;
   void BeforeAppend(Now now, const CommandRequest& command,
@@ -94,6 +98,7 @@ class TenantDuty final : public LeaderDuty {
   Plan& plan_;
   DeferredReplies& replies_;
   AuditTrail& audit_;
+  tenants::Accounts accounts_;
   TenantRoom room_;
   TimePoint next_room_update_;
   TenantLeases leases_;

@@ -443,6 +443,8 @@ void Node::EndTurn(Now now) {
   }
 }
 
+tenants::Accounts Node::TakeTenantAccounts() { return controller_.tenants().TakeAccounts(); }
+
 void Node::SetTenantCaExpiries(std::map<std::string, int64_t> expiries_ms) {
   controller_.tenants().SetCaExpiries(std::move(expiries_ms));
 }

@@ -20,6 +20,7 @@
 #include "server/controller/active_controller.h"
 #include "server/controller/commands.h"
 #include "server/controller/request_context.h"
+#include "server/metadata/tenants/account.h"
 #include "server/node/client_requests.h"
 #include "server/node/commit_applier.h"
 #include "server/node/commit_history.h"
@@ -155,6 +156,8 @@ class Node {
   int64_t SpareMemory() const;
   // Stores when the first client CA of each tenant expires, in Unix milliseconds, for the status.
   void SetTenantCaExpiries(std::map<std::string, int64_t> expiries_ms);
+  // Returns the work that this node has done as the leader for each tenant since the last call.
+  tenants::Accounts TakeTenantAccounts();
   // Returns true if this node is the leader and rejects writes that grow the metadata.
   bool is_read_only() const;
   const controller::ActiveController& active_controller() const { return controller_; }

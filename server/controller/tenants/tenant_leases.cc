@@ -73,13 +73,18 @@ v1::LeaseAnswer TenantLeases::AnswerQuery(TimePoint now, const v1::LeaseQuery& q
   const tenants::Tenant* tenant = plan_.latest()->tenants().Find(TenantId(query.tenant_id()));
   v1::LeaseAnswer answer;
   answer.set_error(check_access(*plan_.latest()));
+  tenants::Work work = tenants::kWorkOfEntry;
   if (answer.error() == v1::TENANT_ERROR_NONE && query.renews()) {
     const tenants::User* user = tenant->users->Find(query.principal());
     const auto [permit, is_new] = permits.try_emplace({user, id});
     if (is_new) {
+      work += tenants::WorkOfCovering(user->writes, tenant->keyspace.leases().Find(id));
       permit->second = tenants::CoversLease(user->writes, tenant->keyspace, id);
     }
     answer.set_error(permit->second ? v1::TENANT_ERROR_NONE : v1::TENANT_ERROR_DENIED);
+  }
+  if (tenant != nullptr) {
+    accounts_[tenant->id()].Charge({.user = query.principal()}, {.work = work});
   }
   const tenants::Lease* lease = nullptr;
   if (answer.error() == v1::TENANT_ERROR_NONE) {

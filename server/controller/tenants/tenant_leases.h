@@ -21,8 +21,12 @@ namespace kvorum::controller {
 // that are due take turns. Owned by TenantDuty; loop thread only.
 class TenantLeases {
  public:
-  TenantLeases(Plan& plan, uint64_t generation, int32_t slice)
-      : plan_(plan), generation_(generation), slice_(slice) {}
+  TenantLeases(Plan& plan, tenants::Accounts& accounts, uint64_t generation, int32_t slice)
+      : plan_(plan),
+        accounts_(accounts),
+        generation_(generation),
+        slice_(slice),
+        turns_(accounts) {}
 
   // Gives all leases of the tenant their full time, in slices over the next turns.
   void Restart(TenantId tenant);
@@ -59,6 +63,7 @@ class TenantLeases {
   bool EndLeases(Now now, TenantId id, tenants::Work& budget);
 
   Plan& plan_;
+  tenants::Accounts& accounts_;
   const uint64_t generation_;
   const int32_t slice_;
   std::map<TenantId, Expiries> expiries_;  // of the tenants that serve or wait for their jump

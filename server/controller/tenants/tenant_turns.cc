@@ -26,6 +26,9 @@ void TenantTurns::Run(TimePoint now, tenants::Work budget, Turn turn) {
     const TenantId id = due_.Pop().value().owner;
     const tenants::Work before = budget;
     turn(id, budget);
+    if (budget < before) {
+      accounts_[id].Charge({}, {.work = before - budget});
+    }
     budget -= tenants::kWorkOfStep;
     due_.Charge(id, before - budget);
   }

@@ -6,6 +6,7 @@
 #include "server/base/fair_queue.h"
 #include "server/base/time.h"
 #include "server/leader/deadlines.h"
+#include "server/metadata/tenants/account.h"
 #include "server/metadata/tenants/tenants_image.h"
 #include "server/metadata/tenants/work.h"
 
@@ -18,6 +19,9 @@ class TenantTurns {
   // Subtracts its work from `budget`. It must schedule the tenant's next turn if that needs one.
   using Turn = absl::FunctionRef<void(TenantId, tenants::Work& budget)>;
 
+  // It charges the work of the turns to `accounts`.
+  explicit TenantTurns(tenants::Accounts& accounts) : accounts_(accounts) {}
+
   // Gives the tenant a turn at `due`, unless it has an earlier one.
   void Schedule(TenantId id, TimePoint due);
   // The tenant still gets a turn that is already due.
@@ -29,6 +33,7 @@ class TenantTurns {
   TimePoint Next() const { return due_.empty() ? scheduled_.Next() : TimePoint(); }
 
  private:
+  tenants::Accounts& accounts_;
   Deadlines<TenantId> scheduled_;
   FairQueue<TenantId, std::monostate, tenants::Work> due_;
 };

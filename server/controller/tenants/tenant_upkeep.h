@@ -25,14 +25,15 @@ class TenantUpkeep {
   static constexpr Duration kVisitInterval = std::chrono::milliseconds(250);
 
   // One record applies or drops about `slice` changes.
-  TenantUpkeep(Plan& plan, const TenantRoom& room, Random& random, uint64_t generation,
-               int32_t slice, std::string (*secure_bytes)())
+  TenantUpkeep(Plan& plan, const TenantRoom& room, tenants::Accounts& accounts, Random& random,
+               uint64_t generation, int32_t slice, std::string (*secure_bytes)())
       : plan_(plan),
         room_(room),
         random_(random),
         secure_bytes_(secure_bytes),
         generation_(generation),
-        slice_(slice) {}
+        slice_(slice),
+        visits_(accounts) {}
 
   // Schedules a visit of the tenant, unless an earlier one is scheduled.
   void Note(TimePoint due, TenantId id) { visits_.Schedule(id, due); }

@@ -200,6 +200,11 @@ void Front::OnFacts(std::vector<Fact> facts) {
       context_->writes.OnFinished(std::move(*write), *member.view.tenants);
     } else if (const auto* barrier = std::get_if<BarrierFinished>(&fact)) {
       OnBarrier(*barrier);
+    } else if (const auto* leader = std::get_if<LeaderAccounts>(&fact)) {
+      for (const auto& [id, account] : leader->accounts) {
+        context_->traffic.AccountOf(id) += account;
+        context_->counters[id].traffic += account.total;
+      }
     }
   }
   context_->RequestTurnEnd();

@@ -18,6 +18,7 @@
 #include "server/commands/access/authorization.h"
 #include "server/etcd/api/call.h"
 #include "server/metadata/metadata_image.h"
+#include "server/metadata/tenants/account.h"
 #include "server/metadata/tenants/work.h"
 #include "server/publish/committed_state.h"
 #include "server/publish/freshness.h"
@@ -95,10 +96,15 @@ struct SpareMemory {
   int64_t bytes = 0;
 };
 
+// The work that the node has done as the leader. One loop adds it to its accounts.
+struct LeaderAccounts {
+  tenants::Accounts accounts;
+};
+
 // The messages from the node to the front. FactBoard carries them all, so a write's result never
 // arrives before the image that contains it.
 using Fact = std::variant<CommittedView, publish::LeaderView, publish::Freshness, Voters,
-                          SpareMemory, WriteFinished, BarrierFinished>;
+                          SpareMemory, LeaderAccounts, WriteFinished, BarrierFinished>;
 
 // The node, as the front sees it. Each request ends in one Fact.
 class Backend {

@@ -106,6 +106,7 @@ void EtcdLoop::RefreshNode(const Report& report) {
     }
     parts_.board.AddState(std::move(voters));
     parts_.board.AddState(SpareMemory{node.SpareMemory()});
+    parts_.board.AddOutcome(index_, LeaderAccounts{node.TakeTenantAccounts()});
   });
 }
 

@@ -25,7 +25,8 @@ class TenantUpkeepTest : public TenantWorld, private controller::LogAppender {
   void Lead(Duration span, uint64_t generation = 0) {
     controller::Plan plan(*this, 0, Duration::zero());
     Random random(1);
-    controller::TenantUpkeep upkeep(plan, room_, random, generation, kSlice, nullptr);
+    Accounts accounts;
+    controller::TenantUpkeep upkeep(plan, room_, accounts, random, generation, kSlice, nullptr);
     Now now{.wall_ms = kStartMs};
     plan.Start(now, Epoch(1), world_.shared_image());
     for (const auto& entry : world_.image().tenants().by_id) {
