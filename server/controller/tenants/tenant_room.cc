@@ -24,12 +24,9 @@ constexpr int64_t kEighthsForHistories = 3;
 
 // Returns the memory of all data but the histories.
 int64_t MemoryOfLiveData(const MetadataImage& image) {
-  constexpr int64_t kPerEntry = 330;
-  constexpr int64_t kPerPartition = 400;
   const EntryUsage& entries = image.entries().total;
-  return image.tenants().key_memory + tenants::WithSizeClasses(entries.bytes) +
-         entries.count * kPerEntry +
-         static_cast<int64_t>(image.topics().partition_count) * kPerPartition;
+  return image.tenants().key_memory + tenants::MemoryOfEntries(entries.bytes, entries.count) +
+         static_cast<int64_t>(image.topics().partition_count) * tenants::kMemoryOfPartition;
 }
 
 int64_t CountTenants(const MetadataImage& image) {

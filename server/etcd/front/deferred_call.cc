@@ -6,6 +6,7 @@
 #include "server/base/status_macros.h"
 #include "server/etcd/api/errors.h"
 #include "server/etcd/front/calls.h"
+#include "server/metadata/tenants/memory_use.h"
 
 namespace kvorum::etcd {
 namespace {
@@ -42,15 +43,13 @@ class DeferredCall final : public FrontCall, private CallSink {
   }
 
  private:
-  static constexpr size_t kBytesPerMessage = 64;
-
   absl::Status Handle(std::string_view message) override {
     if (const std::shared_ptr<Call> inner = inner_) {
       inner->OnMessage(message);
       return absl::OkStatus();
     }
     announced_ = 0;
-    bytes_ += message.size() + kBytesPerMessage;
+    bytes_ += message.size() + tenants::kMemoryOfQueuedMessage;
     messages_.emplace_back(message);
     KVORUM_RETURN_IF_ERROR(Charge({1, bytes_}));
     if (is_refused_) {

@@ -10,6 +10,7 @@
 #include "server/etcd/front/request_form.h"
 #include "server/etcd/front/scan_call.h"
 #include "server/etcd/front/txn_response.h"
+#include "server/metadata/tenants/memory_use.h"
 
 namespace kvorum::etcd {
 namespace {
@@ -44,9 +45,6 @@ class TxnCall final : public ScanCall {
   }
 
  private:
-  // A comparison or an operation takes this once it is parsed, and translated for the leader.
-  static constexpr size_t kBytesPerItem = 400;
-
   // A request in etcd's form and in the leader's.
   struct Decoded {
     etcdserverpb::TxnRequest txn;  // without the values
@@ -74,7 +72,7 @@ class TxnCall final : public ScanCall {
     const FrontConfig& config = context().member.config;
     if (method() == Method::kTxn) {
       KVORUM_ASSIGN_OR_RETURN(items_, CheckTxnSize(message));
-      KVORUM_RETURN_IF_ERROR(Charge({1, message.size() + items_ * kBytesPerItem}));
+      KVORUM_RETURN_IF_ERROR(Charge({1, message.size() + items_ * tenants::kMemoryOfOperation}));
     }
     if (2 * items_ * tenants::kWorkOfItem <= config.slice) {
       KVORUM_RETURN_IF_ERROR(Decode(method(), message, config.max_txn_operations, request_));
@@ -106,7 +104,7 @@ class TxnCall final : public ScanCall {
     }
     // The keys are in both forms of the request.
     KVORUM_RETURN_IF_ERROR(
-        Charge({1, message_bytes + request_.txn_bytes + items_ * kBytesPerItem}));
+        Charge({1, message_bytes + request_.txn_bytes + items_ * tenants::kMemoryOfOperation}));
     if (only_reads_) {
       if (IsSerializable(txn)) {
         BeginRead();

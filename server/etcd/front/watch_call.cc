@@ -14,6 +14,7 @@
 #include "server/etcd/front/response_parts.h"
 #include "server/etcd/front/watch_events.h"
 #include "server/etcd/front/wire.h"
+#include "server/metadata/tenants/memory_use.h"
 #include "server/metadata/tenants/work.h"
 
 namespace kvorum::etcd {
@@ -77,8 +78,6 @@ class WatchCall final : public FrontCall {
   // A watch that starts further ahead comes from a history that a restore has discarded.
   static constexpr int64_t kMaxLead = 1'000'000'000;
   static constexpr int64_t kNoWatch = -1;
-  static constexpr size_t kBytesPerWatch = 256;
-  static constexpr size_t kBytesPerRequest = 64;
 
   // No answer may interrupt a response or its fragments, so requests wait for its end. They also
   // wait while the client does not read.
@@ -88,14 +87,14 @@ class WatchCall final : public FrontCall {
       return Execute(message);
     }
     requests_.emplace_back(message);
-    request_bytes_ += kBytesPerRequest + message.size();
+    request_bytes_ += tenants::kMemoryOfQueuedMessage + message.size();
     return Charge({1, request_bytes_});
   }
 
   absl::Status ExecuteQueued(Work& budget) {
     const std::string message = std::move(requests_.front());
     requests_.pop_front();
-    request_bytes_ -= kBytesPerRequest + message.size();
+    request_bytes_ -= tenants::kMemoryOfQueuedMessage + message.size();
     Charge({1, request_bytes_}).IgnoreError();
     budget -= tenants::kWorkOfEntry + tenants::WorkOfBytes(message.size());
     return Execute(message);
@@ -237,7 +236,7 @@ class WatchCall final : public FrontCall {
   }
 
   static size_t BytesOf(const Watch& watch) {
-    return kBytesPerWatch + watch.key.size() + watch.range_end.size();
+    return tenants::kMemoryOfWatch + watch.key.size() + watch.range_end.size();
   }
 
   void Erase(std::map<int64_t, Watch>::iterator at) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 
 #include "kvorum/v1/record.pb.h"
@@ -23,6 +24,24 @@ inline int64_t MemoryOfKeys(const Keyspace& keyspace) {
   return MemoryOfKeys(keyspace.bytes(), static_cast<int64_t>(keyspace.keys().size()),
                       static_cast<int64_t>(keyspace.leases().size()));
 }
+
+// The data that is not of a tenant, which shares the memory with the tenants.
+constexpr int64_t MemoryOfEntries(int64_t bytes, int64_t entries) {
+  constexpr int64_t kPerEntry = 330;
+  return WithSizeClasses(bytes) + entries * kPerEntry;
+}
+inline constexpr int64_t kMemoryOfPartition = 400;
+
+// A call holds these beside the bytes of its messages and keys.
+inline constexpr size_t kMemoryOfQueuedMessage = 64;
+inline constexpr size_t kMemoryOfWatch = 256;
+// A comparison or an operation, once it is parsed and translated for the leader.
+inline constexpr size_t kMemoryOfOperation = 400;
+
+// One image holds these beside the names and keys.
+inline constexpr int64_t kMemoryOfUser = 500;
+// A role, a permission, a user's role, or a range in a KeySet.
+inline constexpr int64_t kMemoryOfGrant = 100;
 
 // Includes the sets of ranges that are built for each user. Passwords and flags have a fixed price,
 // so a change of them is never growth.
