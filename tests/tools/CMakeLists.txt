@@ -1,4 +1,4 @@
-foreach(check check_layers check_levels check_citations check_citations_test check_mutants cached_compile_test lint_test
+foreach(check check_layers check_levels check_costs check_citations check_citations_test check_mutants cached_compile_test lint_test
         precompiled_headers_test run_scripts_test apt_lock_test step_runner_test nightly_test)
   add_test(NAME ${check} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/${check}.py)
   set_tests_properties(${check} PROPERTIES LABELS unit)
