@@ -4,13 +4,14 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
 	"encoding/binary"
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/genproto/googleapis/api/annotations"
 	"google.golang.org/protobuf/encoding/protojson"
@@ -26,8 +27,8 @@ type calls struct {
 	isJSON, isHTTP1               bool
 	bodies                        [][]byte // used in turn
 	callers, repeats, connections int
-	reading                       string      // "" reads each response, "never" leaves it unread, and "cancels" ends it after its head
-	handshake                     *tls.Config // if it is set, the callers only connect
+	reading                       string                        // "" reads each response, "slowly" at 320 KiB/s, "never" not at all, and "cancels" ends it after its head
+	operation                     func(context.Context, *tally) // if it is set, it replaces the calls
 }
 
 // tally counts calls. A stream is accepted with its first response.
@@ -72,10 +73,11 @@ func newCalls(c chooser, s *state, method protoreflect.MethodDescriptor, callers
 }
 
 func chooseCalls(c chooser, s *state) *calls {
-	if c.option("method", methodOptions...) == handshakeMethod {
-		return &calls{callers: c.amount("callers", 3000), handshake: s.tls}
+	name := cmp.Or(c.option("method", slices.Concat(methodOptions, []string{importMethod, importMethod, expiryMethod, expiryMethod})...), "Range")
+	if operation := chooseOperation(c, s, name); operation != nil {
+		return &calls{operation: operation}
 	}
-	method, messages := methods[cmp.Or(c.option("method", methodOptions...), "Range")], 1
+	method, messages := methods[name], 1
 	if method.IsStreamingClient() {
 		messages += c.amount("messages", 20_000)
 	}
@@ -94,8 +96,8 @@ func (k *calls) appendTo(body []byte, request proto.Message) []byte {
 
 // send returns when all calls have ended, or soon after ctx has.
 func (k *calls) send(ctx context.Context, address, token string, count *tally) {
-	if k.handshake != nil {
-		k.shakeHands(ctx, address, count)
+	if k.operation != nil {
+		k.operation(ctx, count)
 		return
 	}
 	transport := &http.Transport{Protocols: &http.Protocols{}, MaxConnsPerHost: 1000, HTTP2: &http.HTTP2Config{MaxReceiveBufferPerStream: 128 << 10}}
@@ -148,6 +150,11 @@ func (k *calls) call(route http.RoundTripper, request *http.Request, count *tall
 	switch k.reading {
 	case "":
 		io.Copy(io.Discard, response.Body)
+	case "slowly":
+		for err == nil {
+			time.Sleep(100 * time.Millisecond)
+			_, err = io.CopyN(io.Discard, response.Body, 32<<10)
+		}
 	case "never":
 		<-request.Context().Done()
 	}

@@ -50,14 +50,14 @@ func shakeHandsInTurn(ctx context.Context, address string, config *tls.Config, t
 }
 
 // shakeHands opens a connection for each caller at once, and closes them when all handshakes have ended.
-func (k *calls) shakeHands(ctx context.Context, address string, count *tally) {
+func (s *state) shakeHands(ctx context.Context, connections int, count *tally) {
 	var turn sync.Mutex
 	var handshakes, callers sync.WaitGroup
-	handshakes.Add(k.callers)
-	for range k.callers {
+	handshakes.Add(connections)
+	for range connections {
 		callers.Go(func() {
 			count.sent.Add(1)
-			connection, err := shakeHandsInTurn(ctx, address, k.handshake, &turn)
+			connection, err := shakeHandsInTurn(ctx, s.address, s.tls, &turn)
 			handshakes.Done()
 			if err != nil {
 				count.refuse(err.Error())

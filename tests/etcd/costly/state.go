@@ -36,9 +36,12 @@ type state struct {
 	keyPrefix                 string
 	keys, valueBytes          int
 	overwrites, hotKeys       int
-	leases, usedLeases        int // the keys are spread over the first usedLeases
-	users, roles, permissions int // with users, the first one makes the calls
+	leases, usedLeases        int  // the keys are spread over the first usedLeases
+	users, roles, permissions int  // with users, the first one makes the calls
+	hasGaps                   bool // between the permissions, so that they do not merge into one range
 
+	cluster        *cluster.Cluster
+	createCopy     sync.Once
 	oldest, newest int64 // revisions
 	address        string
 	tls            *tls.Config // nil without TLS
@@ -71,6 +74,7 @@ func chooseState(c chooser) *state {
 	if c.flag("has_users", 4) {
 		s.users, s.roles = 1+c.amount("users", 900), 1+c.amount("roles", 900)
 		s.permissions = min(1+c.amount("permissions", 4000), 1+(100<<10)/(len(s.keyPrefix)+16), s.keys)
+		s.hasGaps = c.flag("has_gaps", 2)
 	}
 	return s
 }
@@ -116,15 +120,18 @@ func unlessDone[T any](_ T, err error) error {
 }
 
 // put makes `count` puts of the first `keys` keys in turn.
-func (s *state) put(count, keys int) error {
+func (s *state) put(count, keys int) error { return s.putWithLeases(count, keys, 1, s.usedLeases) }
+
+// putWithLeases is like put, and spreads the keys over the leases with the ids from `first` on.
+func (s *state) putWithLeases(count, keys int, first int64, leases int) error {
 	value := bytes.Repeat([]byte{'v'}, s.valueBytes)
 	batch := max(1, min(maxOperations, keys, (256<<10)/(len(s.keyPrefix)+s.valueBytes)))
 	return inParallel((count+batch-1)/batch, func(n int) error {
 		txn := &pb.TxnRequest{}
 		for i := n * batch; i < min(count, (n+1)*batch); i++ {
 			put := &pb.PutRequest{Key: s.key(i % keys), Value: value}
-			if s.usedLeases > 0 {
-				put.Lease = int64(1 + i%keys%s.usedLeases)
+			if leases > 0 {
+				put.Lease = first + int64(i%keys%leases)
 			}
 			txn.Success = append(txn.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: put}})
 		}
@@ -151,7 +158,7 @@ func (s *state) fill() error {
 	return errors.Join(err, s.put(s.overwrites, s.hotKeys), unlessDone(s.count()))
 }
 
-// addUsers divides the keys into adjacent ranges, spreads those over the roles, and gives the first user all roles.
+// addUsers divides the keys into ranges, spreads those over the roles, and gives the first user all roles.
 func (s *state) addUsers() error {
 	if s.users == 0 {
 		return nil
@@ -174,7 +181,10 @@ func (s *state) addUsers() error {
 	}), inParallel(s.permissions, func(i int) error {
 		permission := &authpb.Permission{PermType: authpb.Permission_READWRITE, Key: s.key(i * s.keys / s.permissions), RangeEnd: []byte{0}}
 		if i+1 < s.permissions {
-			permission.RangeEnd = s.key((i + 1) * s.keys / s.permissions)
+			next := (i + 1) * s.keys / s.permissions
+			if permission.RangeEnd = s.key(next); s.hasGaps {
+				permission.RangeEnd = append(s.key(next-1), 0)
+			}
 		}
 		return unlessDone(auth.RoleGrantPermission(s.root, &pb.AuthRoleGrantPermissionRequest{Name: roleName(i % s.roles), Perm: permission}))
 	}), unlessDone(auth.AuthEnable(s.root, &pb.AuthEnableRequest{})))
@@ -203,7 +213,7 @@ type Tenant struct {
 	Problem error
 }
 
-// NewTenant builds the state of a load. Its watches stay open until ctx ends.
+// NewTenant builds the state of a load. Its watches and downloads stay open until ctx ends.
 func NewTenant(ctx context.Context, c *cluster.Cluster, load Load, scale float64) *Tenant {
 	return newTenant(ctx, c, chooser{given: load, made: Load{}, scale: scale})
 }
@@ -214,11 +224,16 @@ func newTenant(ctx context.Context, c *cluster.Cluster, choices chooser) *Tenant
 	if own.flag("uses_follower", 2) {
 		t.member = c.Others(t.member)[0]
 	}
-	t.address, t.tls, t.root = t.member.Address, c.TLSConfig(""), ctx
+	t.cluster, t.address, t.tls, t.root = c, t.member.Address, c.TLSConfig(""), ctx
 	t.connection = c.Client(clientv3.Config{Endpoints: cluster.URLs(t.member)}).ActiveConnection()
 	t.Problem = errors.Join(t.fill(), t.addUsers())
 	if watches := t.chooseWatches(own); watches != nil {
 		go watches.send(ctx, t.address, t.token, &tally{})
+	}
+	if own.flag("has_downloads", 4) {
+		downloads := newCalls(own.in("downloads"), t.state, methods["Snapshot"], 1+own.number("download_count", 3), 1, 1)
+		downloads.reading = "slowly"
+		go downloads.send(ctx, t.address, t.tokenFor(downloads), &tally{})
 	}
 	return t
 }
