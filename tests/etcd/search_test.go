@@ -90,12 +90,31 @@ func TestReplayOfLoads(t *testing.T) {
 	if *replayFile == "" {
 		t.Skip("it needs -replay")
 	}
-	var findings []costly.Finding
-	cluster.Must(t, json.Unmarshal(ok(os.ReadFile(*replayFile))(t), &findings))
-	search := newSearch(t)
+	findings, search := readFindings(t), newSearch(t)
 	for i, f := range findings {
 		findings[i] = search.Replay(f.Load)
 	}
 	requireNoHarm(t, findings)
 	requireNoStall(t, findings)
+}
+
+func TestTopShowsTheShareOfEachLoad(t *testing.T) {
+	if *replayFile == "" {
+		t.Skip("it needs -replay")
+	}
+	search := newSearch(t)
+	for _, f := range readFindings(t) {
+		// A handshake precedes the choice of a tenant.
+		if f.Load.NeedsTLS() {
+			continue
+		}
+		if share := search.ShareOfWork(f.Load); share < 0.25 {
+			t.Errorf("a load with half of the CPU time has %.0f%% of the work: %v", 100*share, f)
+		}
+	}
+}
+
+func readFindings(t *testing.T) (findings []costly.Finding) {
+	cluster.Must(t, json.Unmarshal(ok(os.ReadFile(*replayFile))(t), &findings))
+	return findings
 }

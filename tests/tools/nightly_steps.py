@@ -239,6 +239,7 @@ SCHEDULED = {
                  etcd("etcd", OPTIMIZED, NEW_SEED)),
     "neighbours": Part("the saved costly loads, 15 minutes of search for more, and tenants at full size", TENANTS, [
         *isolation("neighbours", OPTIMIZED),
+        go_check("neighbours-shares", OPTIMIZED, "-test.run TopShows -replay costly/costliest.json"),
         go_check("neighbours-search", OPTIMIZED,
                  f'-test.run SearchFor -search 15m -seed {NEW_SEED} -save "$PWD/build/costliest.json"')]),
     "pulsar": Part("Pulsar's tests of metadata stores, and a broker and bookie through failovers",
