@@ -377,13 +377,16 @@ Every command accepts the options above. Run 'kvorumctl help COMMAND' for its ow
 
 const Manual& KvorumctlManual() {
   static const Manual manual{
-      .groups = {{"Cluster commands",
-                  {"status", "cluster", "quorum", "backup", "snapshot", "feature", "kafka"}},
-                 {"Broker and topic commands",
-                  {"topic", "partition", "broker", "node", "balance", "config", "quota", "policy",
-                   "producer-id"}},
-                 {"Key-value and coordination commands",
-                  {"entry", "lock", "elect", "session", "commit", "watch", "tenant"}},
+      // The order follows the sections of the manual.
+      .groups = {{"Broker commands",
+                  {"topic", "partition", "broker", "balance", "config", "quota", "policy",
+                   "producer-id", "watch"}},
+                 {"Store commands", {"entry", "commit", "lock", "elect", "session"}},
+                 {"etcd commands", {"tenant"}},
+                 {"Partitioned service commands", {"node"}},
+                 {"Kafka commands", {"kafka"}},
+                 {"Cluster commands",
+                  {"status", "cluster", "quorum", "backup", "snapshot", "feature"}},
                  {"Security commands", {"acl", "credential", "tls", "whoami"}},
                  {"Troubleshooting commands", {"history", "bundle", "bench"}}},
       .examples = kExamples,
