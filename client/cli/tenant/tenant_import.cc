@@ -5,6 +5,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <deque>
+#include <future>
 #include <memory>
 #include <optional>
 #include <set>
@@ -33,6 +35,7 @@ constexpr int64_t kMinTenantTtlSeconds = 2;
 constexpr int64_t kMaxTenantTtlSeconds = 9'000'000'000;
 
 constexpr size_t kTenantStepBytes = 1 << 20;
+constexpr size_t kMoveStepsInFlight = 4;
 
 size_t TenantBytesOf(const etcd_snapshot::Key& key) {
   return key.key.size() + key.value.size() + kTenantKeyOverheadBytes;
@@ -255,8 +258,8 @@ class TenantImporter {
     }
   }
 
-  // Sends the step in `request_`. This and the following functions set `error_` if they fail.
-  bool Send() {
+  // Starts to send the step in `request_`.
+  void StartStep() {
     request_.set_name(args_.name);
     request_.set_import_id(import_id_);
     if (users_.has_value() && !request_.has_content()) {
@@ -271,13 +274,33 @@ class TenantImporter {
     request_.set_allow_anonymous(args_.allows_anonymous);
     v1::ImportTenantRequest request = WithTenantOptions(context_, std::exchange(request_, {}));
     request.mutable_options()->set_validate_only(is_dry_run());
-    const auto answer = context_.client->ImportTenant(std::move(request));
-    if (answer.ok()) {
+    steps_.push_back(std::async(std::launch::async, [this, step = std::move(request)]() mutable {
+      return context_.client->ImportTenant(std::move(step));
+    }));
+  }
+
+  // Waits until at most `pending` steps are in flight. This and the following functions set
+  // `error_` if they fail.
+  bool AwaitSteps(size_t pending = 0) {
+    for (; steps_.size() > pending; steps_.pop_front()) {
+      const Result<v1::ImportTenantResponse> answer = steps_.front().get();
+      if (!answer.ok()) {
+        error_ = answer.error();
+        steps_.clear();
+        return false;
+      }
       response_ = *answer;
-    } else {
-      error_ = answer.error();
     }
-    return answer.ok();
+    return true;
+  }
+
+  // Sends the step after all earlier ones have finished.
+  bool Send() {
+    if (!AwaitSteps()) {
+      return false;
+    }
+    StartStep();
+    return AwaitSteps();
   }
 
   bool SendBegin() {
@@ -345,7 +368,18 @@ class TenantImporter {
     return true;
   }
 
-  bool Flush() { return std::exchange(step_bytes_, 0) == 0 || Send(); }
+  // Clients wait during a move, so its steps overlap, although that delays other tenants more. A
+  // key must not overtake its lease.
+  bool Flush() {
+    if (std::exchange(step_bytes_, 0) == 0) {
+      return true;
+    }
+    if (args_.use != Use::kMove || !request_.content().leases().empty()) {
+      return Send();
+    }
+    StartStep();
+    return AwaitSteps(kMoveStepsInFlight - 1);
+  }
 
   bool SendContent() {
     for (const etcd_snapshot::Lease& lease : snapshot_.leases) {
@@ -442,6 +476,7 @@ class TenantImporter {
   size_t step_bytes_ = 0;
   v1::ImportTenantResponse response_;  // to the last step
   CallError error_;
+  std::deque<std::future<Result<v1::ImportTenantResponse>>> steps_;  // in flight, oldest first
 };
 
 ExitCode RunTenantImport(const CommandContext& context, const TenantImportArgs& args) {
