@@ -3,9 +3,11 @@ package etcd_test
 import (
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
@@ -190,6 +192,81 @@ func TestMoveAfterABadCommand(t *testing.T) {
 	requireCtl(t, m.kvorum, 1, "To finish", m.arguments(m.killCommand("1")+" && false")...)
 	m.finishByHand()
 	writes.verify(1)
+}
+
+func TestMoveThatWaitedLeavesAFinishedMoveAlone(t *testing.T) {
+	needAllFaults(t)
+	m := startPlainMove(t, 1, cluster.Options{})
+	writes := startLedger(t, clientOf(m.etcd), "")
+	late := startStepped(t, m.command("--replace"))
+	late.holdAfter("Step 1")
+	ok(cluster.Output(m.command()))(t)
+	output, _ := late.finish()
+	requireMatch(t, output, "nothing was changed")
+	writes.verify(1)
+}
+
+func TestMoveNoticesWritesOfARestartedMember(t *testing.T) {
+	needAllFaults(t)
+	m := startPlainMove(t, 1, cluster.Options{})
+	// The command ends a second after the write, which the move must see in that time.
+	done := filepath.Join(m.etcd.Dir, "done")
+	stop := fmt.Sprintf("%s; until [ -e %s ]; do sleep 0.1; done; sleep 1; %s", m.killCommand("1"), done, m.stopCommand())
+	first := m.etcd.Members[0].Process
+	run := cluster.Spawn(t, m.etcd.Dir+"/move.log", m.kvorum.CtlCommand(m.arguments(stop)...))
+	awaitEnd(t, first)
+	m.etcd.Members[0].Launch()
+	m.disarm()
+	m.putInEtcd("late")
+	m.etcd.File("done", "")
+	awaitEnd(t, run)
+	requireMatch(t, run.Log(), "Do not thaw tenant app. Move the addresses back with `kvorumctl tenant alter app --port")
+}
+
+func awaitEnd(t *testing.T, p *cluster.Process) {
+	cluster.Eventually(t, "a process ends", func() error {
+		if p.Running() {
+			return fmt.Errorf("%s", p.Tail())
+		}
+		return nil
+	})
+}
+
+// The address leads new connections to the tenant, but the command has not stopped etcd.
+func TestMoveFindsASurvivorBehindALoadBalancer(t *testing.T) {
+	needAllFaults(t)
+	balancer := ok(net.Listen("tcp", "127.0.0.1:0"))(t)
+	t.Cleanup(func() { balancer.Close() })
+	m := startPlainMove(t, 1, cluster.Options{Flags: []string{"--advertise-client-urls=http://" + balancer.Addr().String()}})
+	moved, targets := filepath.Join(m.etcd.Dir, "moved"), []string{m.etcd.Members[0].Address, m.kvorum.MembersOf("app")[0].Address}
+	go func() {
+		for client, err := balancer.Accept(); err == nil; client, err = balancer.Accept() {
+			target := targets[0]
+			if failure(os.Stat(moved)) == nil {
+				target = targets[1]
+			}
+			if server, err := net.Dial("tcp", target); err == nil {
+				go func() { io.Copy(server, client); server.Close() }()
+				go func() { io.Copy(client, server); client.Close() }()
+			}
+		}
+	}()
+	arguments := m.arguments("touch "+moved, "--timeout=5s")
+	arguments[4] = balancer.Addr().String()
+	requireCtl(t, m.kvorum, 1, "etcd still answers", arguments...)
+}
+
+func TestMoveRefusesAListenerThatClientsCannotUse(t *testing.T) {
+	needAllFaults(t)
+	for _, hasTLS := range []bool{false, true} {
+		c := cluster.Start(t, cluster.Options{Size: 1, TLS: !hasTLS})
+		etcd := cluster.Start(t, cluster.Options{Size: 1, TLS: hasTLS, Etcd: true})
+		arguments := []string{"tenant", "move-in", cluster.Tenant, "--from", etcd.Members[0].URL(), "--stop-with=false", "--dry-run"}
+		if hasTLS {
+			arguments = append(arguments, "--from-ca", etcd.Certificates("ca.crt"))
+		}
+		requireCtl(t, c, 4, "no client could connect", arguments...)
+	}
 }
 
 func TestMoveThroughALaggingMember(t *testing.T) {

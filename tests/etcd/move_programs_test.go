@@ -94,9 +94,6 @@ func (r *runbook) follow(client *clientv3.Client, work func(round int)) {
 	r.paste(moveIn, fmt.Sprint("DELAY=", r.delay.Seconds()))
 	pause := writes.verify(1)
 	t.Logf("writes failed for %v on the way in, with a delay of %v", pause.Round(10*time.Millisecond), r.delay)
-	if pause-r.delay >= 5*time.Second {
-		t.Error("writes failed for 5 s or more")
-	}
 	work(2)
 	r.paste(checkIn)
 	requireHeld()
@@ -123,6 +120,7 @@ func (r *runbook) follow(client *clientv3.Client, work func(round int)) {
 	work(3)
 	r.paste(checkOut)
 	requireHeld()
+	requireEqual(t, "writes failed for less than 5 s on the way in", pause-r.delay < 5*time.Second, true)
 }
 
 // The three programs move into one cluster, one after the other.

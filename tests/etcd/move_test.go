@@ -29,7 +29,7 @@ func TestMoveKeepsCertificatesAndAddresses(t *testing.T) {
 	requireHeld := holdLease(t, client, "lock", 60)
 
 	c.CreateTenant("app", "User:ANONYMOUS", c.OwnPort("app"), "--advertise="+m.urls())
-	requireCtl(t, c, 1, "Certificates protect etcd", m.arguments(m.stopCommand(), login...)...)
+	requireCtl(t, c, 1, "etcd requires client certificates", m.arguments(m.stopCommand(), login...)...)
 	requireCtl(t, c, 1, "name a subdirectory", "tenant", "alter", "app", "--server-certificate=../admin")
 	requireCtl(t, c, 1, "use https://HOST:PORT", "tenant", "alter", "app", "--advertise=etcd:2379")
 	requireCtl(t, c, 1, "serves no plaintext", "tenant", "alter", "app", "--advertise=http://etcd:2379")

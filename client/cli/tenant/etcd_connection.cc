@@ -90,7 +90,8 @@ absl::StatusOr<EtcdConnection::Identity> EtcdConnection::Identify(Timeout timeou
   if (!has_answer) {
     return Explain(status.ok() ? grpc::Status(grpc::StatusCode::UNAVAILABLE, "no answer") : status);
   }
-  return Identity{response.header().cluster_id(), response.header().member_id()};
+  return Identity{response.header().cluster_id(), response.header().member_id(),
+                  response.header().revision()};
 }
 
 absl::Status EtcdConnection::LogIn(const EtcdLogin& login, Timeout timeout) {

@@ -29,6 +29,7 @@ class EtcdConnection {
   struct Identity {
     uint64_t cluster_id = 0;
     uint64_t member_id = 0;
+    int64_t revision = 0;  // of this member, which can lag
   };
   struct Fences {
     bool has_ours = false;

@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <condition_variable>
 #include <future>
+#include <mutex>
 #include <utility>
 
 #include "absl/strings/numbers.h"
@@ -181,6 +183,10 @@ bool EtcdSource::IsOpenToStrangers() const {
   return EtcdConnection(member().address(), stranger_credentials_).ReadRevision(timeout_).ok();
 }
 
+bool EtcdSource::RequiresCertificate() const {
+  return !EtcdConnection(member().address(), stranger_credentials_).Identify(timeout_).ok();
+}
+
 absl::Status EtcdSource::LiftFence() {
   absl::Status status;
   for (const std::string& address : addresses_) {
@@ -209,17 +215,41 @@ void EtcdSource::StartWatching(int64_t revision) {
       }
     });
   }
+  for (const EtcdConnection& connection : ConnectToAll()) {
+    watchers_.emplace_back().thread =
+        std::jthread([this, address = connection.address(), revision](const std::stop_token& stop) {
+          PollForChange(stop, address, revision);
+        });
+  }
+}
+
+// A watch ends with its member's process, and a new process knows no token.
+void EtcdSource::PollForChange(const std::stop_token& stop, const std::string& address,
+                               int64_t revision) {
+  constexpr std::chrono::milliseconds kInterval{100};
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  for (EtcdConnection connection(address, credentials_); !stop.stop_requested();) {
+    const auto identity = connection.Identify(kSurvivorTimeout / 2);
+    if (!identity.ok()) {
+      connection = EtcdConnection(address, credentials_);  // the old one waits before it reconnects
+    } else if (identity->cluster_id == cluster_id_ && identity->revision > revision) {
+      has_changed_ = true;
+    }
+    std::condition_variable_any().wait_for(lock, stop, kInterval, [] { return false; });
+  }
 }
 
 bool EtcdSource::StopWatching() {
   for (Watcher& watcher : watchers_) {
     watcher.call.TryCancel();
+    watcher.thread.request_stop();
   }
   watchers_.clear();
   return has_changed_;
 }
 
-std::vector<std::string> EtcdSource::FindSurvivors() const {
+std::vector<EtcdConnection> EtcdSource::ConnectToAll() const {
   std::set<std::string> addresses = advertised_;
   addresses.insert(addresses_.begin(), addresses_.end());
   std::vector<EtcdConnection> all;
@@ -227,14 +257,29 @@ std::vector<std::string> EtcdSource::FindSurvivors() const {
   for (const std::string& address : addresses) {
     all.emplace_back(address, credentials_);
   }
+  return all;
+}
+
+bool EtcdSource::IsAnyAddressServed() const {
+  return std::ranges::any_of(IdentifyInParallel(ConnectToAll(), kSurvivorTimeout),
+                             [](const auto& identity) {
+                               return !absl::IsUnavailable(identity.status()) &&
+                                      !absl::IsDeadlineExceeded(identity.status());
+                             });
+}
+
+std::vector<std::string> EtcdSource::FindSurvivors() const {
+  std::vector<EtcdConnection> all = ConnectToAll();
+  // A load balancer keeps these on etcd, even if it sends new connections to the tenant.
+  all.insert(all.end(), members_.begin(), members_.end());
   const EtcdIdentities identities = IdentifyInParallel(all, kSurvivorTimeout);
-  std::vector<std::string> survivors;
+  std::set<std::string> survivors;
   for (size_t i = 0; i < all.size(); ++i) {
     if (identities[i].ok() && identities[i]->cluster_id == cluster_id_) {
-      survivors.push_back(all[i].address());
+      survivors.insert(all[i].address());
     }
   }
-  return survivors;
+  return {survivors.begin(), survivors.end()};
 }
 
 }  // namespace kvorum::client::cli

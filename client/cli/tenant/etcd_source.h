@@ -6,6 +6,7 @@
 #include <list>
 #include <memory>
 #include <set>
+#include <stop_token>
 #include <string>
 #include <thread>
 #include <vector>
@@ -44,17 +45,21 @@ class EtcdSource {
 
   // Returns false unless a client without a password and without a certificate can read.
   bool IsOpenToStrangers() const;
+  // Returns true if a client without a certificate cannot even connect.
+  bool RequiresCertificate() const;
 
   // Lifts our fence through any member that has a quorum.
   absl::Status LiftFence();
 
-  // Watches all members for a write after `revision`, until they stop.
+  // Watches all members for a write after `revision`, also after a restart.
   void StartWatching(int64_t revision);
   // Returns true if there was such a write.
   bool StopWatching();
 
-  // Returns the given or advertised addresses at which this etcd still answers.
+  // Returns the addresses at which this etcd still answers, on new or on established connections.
   std::vector<std::string> FindSurvivors() const;
+  // Returns true if any server answers at a given or advertised address.
+  bool IsAnyAddressServed() const;
 
  private:
   struct Watcher {
@@ -63,6 +68,9 @@ class EtcdSource {
   };
 
   EtcdSource() = default;
+  // Returns a new connection for each given or advertised address.
+  std::vector<EtcdConnection> ConnectToAll() const;
+  void PollForChange(const std::stop_token& stop, const std::string& address, int64_t revision);
   absl::Status ChooseLeader(const std::vector<uint64_t>& member_ids);
 
   std::chrono::milliseconds timeout_{};

@@ -9,7 +9,6 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -29,9 +28,6 @@ namespace {
 
 using MoveClock = std::chrono::steady_clock;
 using MoveSeconds = std::chrono::duration<double>;
-
-constexpr std::string_view kEtcdUnchangedText =
-    "The move has not changed etcd. Run the command again.\n";
 
 struct TenantMoveArgs {
   std::string name;
@@ -77,8 +73,11 @@ class TenantMover {
     if (!context_.Confirm(DescribeMove(), args_.is_sure, /*script_needs_yes=*/true)) {
       return ExitCode::kFailed;
     }
+    if (const ExitCode code = CheckAgain(); code != ExitCode::kOk) {
+      return code;
+    }
     if (const ExitCode code = PrepareTenant(); code != ExitCode::kOk) {
-      context_.err << kEtcdUnchangedText;
+      PrintEtcdUnchanged();
       return code;
     }
     const StopSignals stop;
@@ -122,9 +121,7 @@ class TenantMover {
       return absl::DataLossError(problem.empty() ? "etcd's snapshot lacks its checksum" : problem);
     }
     // A file does not show that certificates protect its etcd.
-    bool is_open = is_source_open_;
-    KVORUM_MUTANT(MoveTrustsFileAccess, is_open = true);
-    if (!is_open) {
+    if (!is_source_open_) {
       content.MarkProtected();
     }
     return absl::OkStatus();
@@ -151,6 +148,9 @@ class TenantMover {
       }
       return code;
     }
+    if (const ExitCode code = CheckAccess(); code != ExitCode::kOk) {
+      return code;
+    }
     TenantSource content;
     const MoveClock::time_point start = MoveClock::now();
     if (const absl::Status status = Download(std::chrono::hours(1), nullptr, content);
@@ -166,12 +166,6 @@ class TenantMover {
       pause_ = EstimateMovePause(download_time_, file_bytes_, bytes_ + tenant_.bytes(),
                                  key_count_ + lease_count_);
       PrintNotes(content.snapshot());
-    } else if (!is_source_open_ && !trial.with_users && !args_.allows_anonymous &&
-               tenant_.stranger_access() != v1::TENANT_STRANGER_ACCESS_NONE) {
-      context_.err << Format(
-          "Certificates protect etcd. Protect the tenant in the same way, with `kvorumctl tenant "
-          "alter {} --client-ca FILE --require-certificate`.\n",
-          args_.name);
     }
     return result.code;
   }
@@ -240,8 +234,69 @@ class TenantMover {
           "etcd has raised the alarm CORRUPT itself, so its members can differ. Repair it first");
     }
     was_fenced_ = fences->has_ours;
-    is_source_open_ = source_.IsOpenToStrangers();
     return absl::OkStatus();
+  }
+
+  // Compares who can connect to etcd with who can connect to the tenant's port.
+  ExitCode CheckAccess() {
+    const bool has_tls = !args_.source.ca_file.empty();
+    if (!HasListenerWithTls(has_tls)) {
+      return context_.Refuse(has_tls ? "etcd has TLS, but the controllers' etcd listener has none, "
+                                       "so no client could connect"
+                                     : "etcd has no TLS, but the controllers' etcd listener needs "
+                                       "it, so no client could connect",
+                             ExitCode::kConflict);
+    }
+    is_source_open_ = source_.IsOpenToStrangers();
+    KVORUM_MUTANT(MoveTrustsFileAccess, is_source_open_ = true);
+    const v1::TenantPort& port = tenant_.port();
+    if (!is_source_open_ && !args_.allows_anonymous &&
+        (!port.requires_certificate() || port.client_ca().empty()) &&
+        source_.RequiresCertificate()) {
+      return context_.Refuse(Format("etcd requires client certificates. Protect the tenant in the "
+                                    "same way, with `kvorumctl tenant alter {} --client-ca FILE "
+                                    "--require-certificate`, or add --allow-anonymous",
+                                    args_.name),
+                             ExitCode::kFailed);
+    }
+    return ExitCode::kOk;
+  }
+
+  // Returns false if the leader refuses a setting that only such a listener can serve.
+  bool HasListenerWithTls(bool has_tls) const {
+    v1::AlterTenantRequest request = WithTenantOptions(context_, v1::AlterTenantRequest());
+    request.set_name(args_.name);
+    request.mutable_options()->set_validate_only(true);
+    if (has_tls) {
+      request.mutable_port()->set_server_certificate("move-in");
+    } else {
+      request.mutable_port()->set_advertised_urls("http://move-in:1");
+    }
+    const auto answer = context_.client->AlterTenant(request);
+    return answer.ok() ||
+           !answer.error().message.contains(has_tls ? "has no TLS" : "serves no plaintext");
+  }
+
+  // Another run can have moved etcd while the operator was asked.
+  ExitCode CheckAgain() {
+    const bool was_used = has_used_content();
+    if (const ExitCode code = CheckTenant(); code != ExitCode::kOk) {
+      return code;
+    }
+    if (has_used_content() && !was_used) {
+      return context_.Refuse(
+          Format("clients have begun to use tenant {}, so nothing was changed", args_.name),
+          ExitCode::kConflict);
+    }
+    const absl::Status status = CheckSource();
+    return status.ok() ? ExitCode::kOk : Fail(status);
+  }
+
+  void PrintEtcdUnchanged() const {
+    context_.err << Format(
+        "The move has not changed etcd, but tenant {} can be frozen, and empty after --replace. "
+        "Run the command again.\n",
+        args_.name);
   }
 
   void Count(const etcd_snapshot::Snapshot& snapshot, const TenantImportResult& result) {
@@ -269,6 +324,9 @@ class TenantMover {
                                        &v1::TenantInfo::Binding::principal),
             "etcd serves every certificate of its CA, but the tenant will serve only its bound "
             "principals");
+    note_if(snapshot.is_authentication_on && !port.client_ca().empty(),
+            "a certificate of the tenant's client CA logs in as its common name without a "
+            "password, as with etcd's --client-cert-auth");
     note_if(was_fenced_, "etcd is still fenced by an earlier run");
     note_if(!args_.source.ca_file.empty() && port.server_certificate().empty(),
             "the tenant has no --server-certificate, so etcd's clients must trust the controllers' "
@@ -288,10 +346,11 @@ class TenantMover {
     if (shortest == snapshot.leases.end()) {
       return;
     }
-    const double spare = static_cast<double>(shortest->ttl_seconds) - pause_.count();
+    // Clients renew a lease after a third of its time.
+    const double spare = static_cast<double>(shortest->ttl_seconds) * 2 / 3 - pause_.count();
     context_.err << (spare > 0
-                         ? Format("The shortest lease has {} s, so the pause outlasts it if your "
-                                  "command takes more than {:.1f} s.\n",
+                         ? Format("The shortest lease has {} s, so its holder can give it up if "
+                                  "your command takes more than {:.1f} s.\n",
                                   shortest->ttl_seconds, spare)
                          : Format("Warning: the pause will outlast the shortest lease, which has "
                                   "{} s. It does not expire, but its holder may give it up.\n",
@@ -303,6 +362,12 @@ class TenantMover {
     if (has_used_content()) {
       text += fmt::format(", and permanently deletes {} and the history of tenant {}",
                           TenantCountText(tenant_.key_count(), "key"), args_.name);
+    }
+    if (has_used_content()) {
+      text += ", before it fences etcd";
+    } else if (tenant_.key_count() > 0 && !was_fenced_) {
+      text += fmt::format(", and permanently deletes {} of an unused import",
+                          TenantCountText(tenant_.key_count(), "key"));
     }
     if (user_count_ > 0) {
       text += fmt::format(". etcd's {} and its roles replace those of the tenant",
@@ -318,7 +383,6 @@ class TenantMover {
     if (!frozen.ok()) {
       return context_.Fail(frozen.error());
     }
-    tenant_ = frozen->tenant();
     if (!args_.replaces || !has_used_content()) {
       return ExitCode::kOk;
     }
@@ -329,8 +393,8 @@ class TenantMover {
   }
 
   ExitCode FenceAndCopy(const StopSignals& stop) {
-    // The leader and the token can have changed while the operator was asked.
-    if (const absl::Status status = source_.Connect(); !status.ok()) {
+    // The leader, the token and the alarm can have changed while the tenant was emptied.
+    if (const absl::Status status = CheckSource(); !status.ok()) {
       return Fail(status);
     }
     context_.err << "If this command is killed, run it again. Before step 4, `etcdctl alarm "
@@ -411,7 +475,7 @@ class TenantMover {
           "again, or lift the alarm with `etcdctl alarm disarm`.\n",
           args_.name);
     } else if (!may_be_fenced_) {
-      context_.err << kEtcdUnchangedText;
+      PrintEtcdUnchanged();
     } else if (const absl::Status status = LiftFence(); !status.ok()) {
       context_.err << Format(
           "etcd may still refuse writes, because its alarm could not be lifted: {}\nTenant {} "
@@ -430,7 +494,13 @@ class TenantMover {
   std::vector<std::string> AwaitStop() const {
     KVORUM_MUTANT(MoveTrustsStopCommand, return {});
     std::vector<std::string> survivors;
-    Retry([&] { return (survivors = source_.FindSurvivors()).empty(); });
+    Retry([&] {
+      const bool was_empty = std::exchange(survivors, source_.FindSurvivors()).empty();
+      if (was_empty && !survivors.empty()) {
+        context_.err << "Waiting until etcd has stopped.\n";
+      }
+      return survivors.empty();
+    });
     return survivors;
   }
 
@@ -441,24 +511,27 @@ class TenantMover {
     KVORUM_MUTANT(MoveIgnoresFailedStop, failure.clear());
     const std::vector<std::string> survivors =
         failure.empty() ? AwaitStop() : std::vector<std::string>();
-    if (source_.StopWatching()) {
+    const bool has_failed = !failure.empty() || !survivors.empty();
+    if (source_.StopWatching() || (has_failed && IsFenceLifted())) {
       const ExitCode code = context_.Refuse(
-          "etcd's alarm was lifted, and etcd has taken writes that the tenant lacks",
+          "etcd can have writes that the tenant lacks, because its alarm was lifted, or because "
+          "etcd 3.4 has exceeded its quota",
           ExitCode::kConflict);
       context_.err << Format(
-          "Do not thaw tenant {}. Start etcd, move the addresses back, and run the command "
+          "Do not thaw tenant {}. Move the addresses back{}, start etcd, and run the command "
           "again.\n",
-          args_.name);
+          args_.name, ReleaseHint());
       return code;
     }
-    if (!failure.empty() || !survivors.empty()) {
+    if (has_failed) {
       const ExitCode code = context_.Refuse(
           failure.empty() ? fmt::format("your command has succeeded, but etcd still answers at {}",
                                         fmt::join(survivors, ", "))
                           : "your command " + failure,
           ExitCode::kFailed);
-      context_.err << Format("Tenant {} is frozen with all of etcd's keys, and etcd is fenced.\n",
-                             args_.name);
+      context_.err << Format(
+          "Tenant {} is frozen with all of etcd's keys, and this command leaves etcd fenced.\n",
+          args_.name);
       PrintBothWays();
       return code;
     }
@@ -476,16 +549,37 @@ class TenantMover {
     }
     pause_ = MoveClock::now() - fenced_at_;
     PrintResult();
+    bool is_served = false;
+    Retry([&] { return is_served = source_.IsAnyAddressServed(); });
+    if (!is_served) {
+      context_.err << "Warning: the tenant does not answer at etcd's addresses, and its leases are "
+                      "running. Move the addresses now.\n";
+    }
     return ExitCode::kOk;
+  }
+
+  // Returns false if etcd cannot be asked.
+  bool IsFenceLifted() const {
+    const auto fences = source_.member().ListFences(std::chrono::seconds(2));
+    return fences.ok() && !fences->has_ours && !source_.FindSurvivors().empty();
+  }
+
+  // Returns the command that takes the tenant off etcd's port, if the operator's has put it there.
+  std::string ReleaseHint() const {
+    const auto now = FindTenant(context_, args_.name);
+    return !now.ok() || now->port().port() == tenant_.port().port()
+               ? ""
+               : fmt::format(" with `kvorumctl tenant alter {} --port {}`", args_.name,
+                             tenant_.port().port());
   }
 
   void PrintBothWays() const {
     context_.err << Format(
         "  To finish, unless etcd's alarm was lifted meanwhile: stop every member of etcd "
         "permanently, move the addresses, and run `kvorumctl tenant thaw {} --yes`.\n"
-        "  To go back: start etcd, move the addresses back, and run `etcdctl alarm disarm`. You "
-        "can then run this command again.\n",
-        args_.name);
+        "  To go back: move the addresses back{}, start etcd, and run `etcdctl alarm disarm` as "
+        "root. You can then run this command again.\n",
+        args_.name, ReleaseHint());
   }
 
   void PrintResult() const {
