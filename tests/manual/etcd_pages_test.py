@@ -80,6 +80,7 @@ def move_to_other_cluster(box: Sandbox, terminal: Terminal, block: tuple[str, st
         shell.paste(f"export XDG_CONFIG_HOME={box.folder}; kvorumctl context set {name}"
                     " --endpoints $KVORUM_ENDPOINTS")
     terminal.paste(*block)
+    terminal.paste(re.findall("`(kvorumctl --context new tenant thaw.*?)`", RUNBOOKS)[0], "thawed tenant app")
     assert read_keys(f"127.0.0.1:{own_port}", "--user=app:secret") == keys
 
 
