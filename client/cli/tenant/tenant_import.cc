@@ -5,8 +5,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <deque>
-#include <future>
 #include <memory>
 #include <optional>
 #include <set>
@@ -35,7 +33,6 @@ constexpr int64_t kMinTenantTtlSeconds = 2;
 constexpr int64_t kMaxTenantTtlSeconds = 9'000'000'000;
 
 constexpr size_t kTenantStepBytes = 1 << 20;
-constexpr size_t kMoveStepsInFlight = 4;
 
 size_t TenantBytesOf(const etcd_snapshot::Key& key) {
   return key.key.size() + key.value.size() + kTenantKeyOverheadBytes;
@@ -258,8 +255,8 @@ class TenantImporter {
     }
   }
 
-  // Starts to send the step in `request_`.
-  void StartStep() {
+  // Sends the step in `request_`. This and the following functions set `error_` if they fail.
+  bool Send() {
     request_.set_name(args_.name);
     request_.set_import_id(import_id_);
     if (users_.has_value() && !request_.has_content()) {
@@ -274,33 +271,13 @@ class TenantImporter {
     request_.set_allow_anonymous(args_.allows_anonymous);
     v1::ImportTenantRequest request = WithTenantOptions(context_, std::exchange(request_, {}));
     request.mutable_options()->set_validate_only(is_dry_run());
-    steps_.push_back(std::async(std::launch::async, [this, step = std::move(request)]() mutable {
-      return context_.client->ImportTenant(std::move(step));
-    }));
-  }
-
-  // Waits until at most `pending` steps are in flight. This and the following functions set
-  // `error_` if they fail.
-  bool AwaitSteps(size_t pending = 0) {
-    for (; steps_.size() > pending; steps_.pop_front()) {
-      const Result<v1::ImportTenantResponse> answer = steps_.front().get();
-      if (!answer.ok()) {
-        error_ = answer.error();
-        steps_.clear();
-        return false;
-      }
+    const auto answer = context_.client->ImportTenant(std::move(request));
+    if (answer.ok()) {
       response_ = *answer;
+    } else {
+      error_ = answer.error();
     }
-    return true;
-  }
-
-  // Sends the step after all earlier ones have finished.
-  bool Send() {
-    if (!AwaitSteps()) {
-      return false;
-    }
-    StartStep();
-    return AwaitSteps();
+    return answer.ok();
   }
 
   bool SendBegin() {
@@ -368,18 +345,7 @@ class TenantImporter {
     return true;
   }
 
-  // Clients wait during a move, so its steps overlap, although that delays other tenants more. A
-  // key must not overtake its lease.
-  bool Flush() {
-    if (std::exchange(step_bytes_, 0) == 0) {
-      return true;
-    }
-    if (args_.use != Use::kMove || !request_.content().leases().empty()) {
-      return Send();
-    }
-    StartStep();
-    return AwaitSteps(kMoveStepsInFlight - 1);
-  }
+  bool Flush() { return std::exchange(step_bytes_, 0) == 0 || Send(); }
 
   bool SendContent() {
     for (const etcd_snapshot::Lease& lease : snapshot_.leases) {
@@ -476,7 +442,6 @@ class TenantImporter {
   size_t step_bytes_ = 0;
   v1::ImportTenantResponse response_;  // to the last step
   CallError error_;
-  std::deque<std::future<Result<v1::ImportTenantResponse>>> steps_;  // in flight, oldest first
 };
 
 ExitCode RunTenantImport(const CommandContext& context, const TenantImportArgs& args) {
