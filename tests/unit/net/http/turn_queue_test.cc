@@ -26,7 +26,7 @@ class TurnQueueTest : public ::testing::Test {
     }
   }
   // Returns a step that records `name`, and uses up the time of its phase.
-  Task LongStep(const std::string& name) {
+  TurnQueue::Step LongStep(const std::string& name) {
     return [this, name](Now) {
       SpinFor(TurnQueue::kMaxTimePerPhase);
       order_ += name + " ";
