@@ -19,15 +19,22 @@ void BackgroundJobs::StartNext() {
     }
     is_busy_ = true;
     Host& loop = *job.loop;
-    loop.RunInBackground(std::move(job.work), [this, &loop, tenant, start = loop.ReadClock().now,
-                                               done = std::move(job.done)](bool result) {
-      const Duration took = loop.ReadClock().now - start;
-      done(result, took);
-      const MutexLock lock(mutex_);
-      jobs_.Charge(tenant, took);
-      is_busy_ = false;
-      StartNext();
-    });
+    // The job times itself, because the delay of its loop is not the tenant's cost.
+    const auto took = std::make_shared<Duration>();
+    auto timed = [&loop, took, work = std::move(job.work)] {
+      const TimePoint start = loop.ReadClock().now;
+      const bool result = work();
+      *took = loop.ReadClock().now - start;
+      return result;
+    };
+    loop.RunInBackground(std::move(timed),
+                         [this, tenant, took, done = std::move(job.done)](bool result) {
+                           done(result, *took);
+                           const MutexLock lock(mutex_);
+                           jobs_.Charge(tenant, *took);
+                           is_busy_ = false;
+                           StartNext();
+                         });
   }
 }
 
