@@ -249,7 +249,7 @@ func (t *Tenant) chooseCalls(c chooser) []*calls {
 // send makes the calls at once, and cancels those that outlast 1.5 s, or less at a small scale.
 func (t *Tenant) send(ctx context.Context, all []*calls, count *tally) {
 	limit := time.Duration(min(1500, 400+5000*t.chooser.scale)) * time.Millisecond
-	if all[0].handshake != nil {
+	if all[0].operation != nil {
 		limit = 10 * time.Second // the server's own limit; handshakes that take turns all end late
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
