@@ -1,22 +1,23 @@
 // Replaces a running etcd with a tenant. The two never take writes at the same time, because the
 // tenant is frozen until the etcd is fenced, copied and stopped.
 
+#include "client/cli/tenant/tenant_move.h"
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
 #include <chrono>
 #include <functional>
-#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "client/cli/json.h"
 #include "client/cli/stop_signals.h"
-#include "client/cli/tenant/access_options.h"
 #include "client/cli/tenant/calls.h"
 #include "client/cli/tenant/etcd_source.h"
+#include "client/cli/tenant/move_pause.h"
 #include "client/cli/tenant/stop_command.h"
 #include "client/cli/tenant/tenant_freeze.h"
 #include "client/cli/tenant/tenant_import.h"
@@ -27,32 +28,6 @@ namespace kvorum::client::cli {
 namespace {
 
 using MoveClock = std::chrono::steady_clock;
-using MoveSeconds = std::chrono::duration<double>;
-
-struct TenantMoveArgs {
-  std::string name;
-  EtcdSourceOptions source;
-  std::string stop_command;
-  bool replaces = false;
-  bool is_sure = false;
-  bool allows_anonymous = false;
-  bool lock_holders_stopped = false;
-};
-
-// Returns the time from the fence to the operator's command. The rates of the import are cautious
-// ones for a local network, and a slow download shows that the network or the machines are slower.
-MoveSeconds EstimateMovePause(MoveSeconds download, int64_t file_bytes, int64_t bytes,
-                              int64_t items) {
-  constexpr double kBytesPerSecond = 20e6;
-  constexpr double kItemsPerSecond = 100e3;
-  constexpr double kDownloadsPerImport = 3;
-  constexpr MoveSeconds kCalls{0.5};
-  const MoveSeconds by_rates(static_cast<double>(bytes) / kBytesPerSecond +
-                             static_cast<double>(items) / kItemsPerSecond);
-  const double live_share =
-      std::min(static_cast<double>(bytes) / static_cast<double>(file_bytes), 1.0);
-  return kCalls + download + std::max(by_rates, kDownloadsPerImport * live_share * download);
-}
 
 absl::Status MoveInterrupted() { return absl::CancelledError("the move was interrupted"); }
 
@@ -336,25 +311,7 @@ class TenantMover {
     note_if(port.advertised_urls().empty(),
             "the tenant has no --advertise, so clients that read the member list will use the "
             "controllers' addresses");
-    context_.err << Format(
-        "etcd has {} ({}) and {}. Writes will fail for about {:.1f} s, plus the time of your "
-        "command.\n",
-        TenantCountText(key_count_, "key"), TenantSizeText(bytes_),
-        TenantCountText(lease_count_, "lease"), pause_.count());
-    const auto shortest =
-        std::ranges::min_element(snapshot.leases, {}, &etcd_snapshot::Lease::ttl_seconds);
-    if (shortest == snapshot.leases.end()) {
-      return;
-    }
-    // Clients renew a lease after a third of its time.
-    const double spare = static_cast<double>(shortest->ttl_seconds) * 2 / 3 - pause_.count();
-    context_.err << (spare > 0
-                         ? Format("The shortest lease has {} s, so its holder can give it up if "
-                                  "your command takes more than {:.1f} s.\n",
-                                  shortest->ttl_seconds, spare)
-                         : Format("Warning: the pause will outlast the shortest lease, which has "
-                                  "{} s. It does not expire, but its holder may give it up.\n",
-                                  shortest->ttl_seconds));
+    PrintMovePause(context_.err, snapshot, bytes_, pause_);
   }
 
   std::string DescribeMove() const {
@@ -625,6 +582,8 @@ class TenantMover {
   int64_t revision_ = 0;
 };
 
+}  // namespace
+
 ExitCode RunTenantMove(const CommandContext& context, const TenantMoveArgs& args) {
   if (const std::string fault = FindStopCommandFault(args.stop_command); !fault.empty()) {
     return context.Refuse(fault);
@@ -634,53 +593,6 @@ ExitCode RunTenantMove(const CommandContext& context, const TenantMoveArgs& args
     return context.Refuse(std::string(source.status().message()));
   }
   return TenantMover(context, args, **source).Run();
-}
-
-}  // namespace
-
-void AddTenantMoveCommand(CLI::App& app, CommandContext& context) {
-  const auto args = std::make_shared<TenantMoveArgs>();
-  CLI::App& command = *AddVerb(
-      *app.get_subcommand("tenant"), context, "move-in",
-      "Replace a running etcd with a tenant, while its clients keep running", RunTenantMove, args);
-  command.add_option("NAME", args->name, "Specify the tenant's name")->required();
-  command
-      .add_option("--from", args->source.endpoints,
-                  "Reach etcd's members at these addresses, separated by commas")
-      ->delimiter(',')
-      ->allow_extra_args(false)
-      ->type_name("HOST:PORT")
-      ->required();
-  command
-      .add_option("--stop-with", args->stop_command,
-                  "Run this shell command, which must stop every member of etcd permanently and "
-                  "move its addresses to the tenant's port")
-      ->type_name("COMMAND")
-      ->required();
-  const auto add_file = [&command](const std::string& name, std::string& path,
-                                   const std::string& help) {
-    return command.add_option(name, path, help)->type_name("FILE");
-  };
-  CLI::Option* ca = add_file("--from-ca", args->source.ca_file,
-                             "Use TLS for etcd, and trust the CAs in this file");
-  CLI::Option* certificate = add_file("--from-cert", args->source.certificate_file,
-                                      "Present this client certificate to etcd");
-  CLI::Option* key =
-      add_file("--from-key", args->source.key_file, "Read the key of --from-cert from this file");
-  certificate->needs(ca)->needs(key);
-  key->needs(certificate);
-  CLI::Option* user = command.add_option("--from-user", args->source.user,
-                                         "Log in to etcd as this user, who needs the role root");
-  add_file("--from-password-file", args->source.password_file,
-           "Read the password of --from-user from the first line of this file")
-      ->needs(user);
-  user->needs("--from-password-file");
-  command.add_flag("--replace", args->replaces, "Delete the tenant's keys and leases first");
-  command.add_flag("--lock-holders-stopped", args->lock_holders_stopped,
-                   "Confirm that no client holds a lock that --replace deletes");
-  command.add_flag("--yes", args->is_sure, "Confirm the move. A script must pass it");
-  AddAllowAnonymousFlag(command, args->allows_anonymous);
-  AddDryRunFlag(command, context);
 }
 
 }  // namespace kvorum::client::cli
