@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Checks that only work.h and memory_use.h have the tenants' prices, and that only FairQueue takes tenants in turn.
 
-The type Work already rejects a bare number, so this looks for the ways around it. It lists every breach and exits with 1.
+The type Work already rejects a bare number, so this looks for the ways around it.
+It lists every breach and exits with 1.
 """
 
 import pathlib

@@ -317,11 +317,9 @@ class TenantMover {
   std::string DescribeMove() const {
     std::string text = "this stops etcd permanently";
     if (has_used_content()) {
-      text += fmt::format(", and permanently deletes {} and the history of tenant {}",
-                          TenantCountText(tenant_.key_count(), "key"), args_.name);
-    }
-    if (has_used_content()) {
-      text += ", before it fences etcd";
+      text += fmt::format(
+          ", and permanently deletes {} and the history of tenant {}, before it fences etcd",
+          TenantCountText(tenant_.key_count(), "key"), args_.name);
     } else if (tenant_.key_count() > 0 && !was_fenced_) {
       text += fmt::format(", and permanently deletes {} of an unused import",
                           TenantCountText(tenant_.key_count(), "key"));

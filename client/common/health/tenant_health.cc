@@ -91,17 +91,20 @@ void AddPortCertificate(const TenantProblem& problem, v1::HealthReport& report) 
       report);
 }
 
+void AddImportingTenant(const std::string& name, v1::HealthReport& report) {
+  AddProblem(Kind::kTenantImporting, Severity::kCritical,
+             fmt::format("Tenant {} does not serve, because an import is running or was "
+                         "interrupted. Its clients get \"no leader\".",
+                         name),
+             fmt::format("Wait for the import, or repeat `kvorumctl tenant import {} FILE`.", name),
+             report);
+}
+
 void AddTenantProblem(const TenantProblem& problem, v1::HealthReport& report) {
   const std::string& name = problem.name();
   switch (problem.cause()) {
     case TenantProblem::CAUSE_IMPORT:
-      AddProblem(
-          Kind::kTenantImporting, Severity::kCritical,
-          fmt::format("Tenant {} does not serve, because an import is running or was "
-                      "interrupted. Its clients get \"no leader\".",
-                      name),
-          fmt::format("Wait for the import, or repeat `kvorumctl tenant import {} FILE`.", name),
-          report);
+      AddImportingTenant(name, report);
       break;
     case TenantProblem::CAUSE_FULL:
       AddProblem(Kind::kTenantFull, Severity::kCritical,

@@ -50,6 +50,17 @@ std::optional<int64_t> FindCertificateProblem(const v1::TenantRecord& settings,
                                  : std::nullopt;
 }
 
+void AddWorstOfEachCause(std::map<TenantProblem::Cause, std::vector<TenantProblem>> by_cause,
+                         v1::DataPlaneStatus& status) {
+  for (auto& [cause, problems] : by_cause) {
+    std::ranges::stable_sort(problems, std::greater(), &TenantProblem::percent);
+    problems.resize(std::min(problems.size(), kMaxTenantsPerCause));
+    for (TenantProblem& problem : problems) {
+      *status.add_tenant_problems() = std::move(problem);
+    }
+  }
+}
+
 }  // namespace
 
 void DescribeTenantProblems(const TenantsImage& image, uint64_t generation, Now now,
@@ -95,8 +106,8 @@ void DescribeTenantProblems(const TenantsImage& image, uint64_t generation, Now 
         keys >= kFillingTenantPercent) {
       add(tenant.is_full() ? TenantProblem::CAUSE_FULL : TenantProblem::CAUSE_KEYS, keys);
     }
-    if (const int64_t leases = PercentOfLimit(static_cast<int64_t>(tenant.keyspace.leases().size()),
-                                              settings.max_leases());
+    const auto lease_count = static_cast<int64_t>(tenant.keyspace.leases().size());
+    if (const int64_t leases = PercentOfLimit(lease_count, settings.max_leases());
         leases >= kFillingTenantPercent) {
       add(TenantProblem::CAUSE_LEASES, leases);
     }
@@ -112,13 +123,7 @@ void DescribeTenantProblems(const TenantsImage& image, uint64_t generation, Now 
       add(TenantProblem::CAUSE_OPEN, 0);
     }
   }
-  for (auto& [cause, problems] : by_cause) {
-    std::ranges::stable_sort(problems, std::greater(), &TenantProblem::percent);
-    problems.resize(std::min(problems.size(), kMaxTenantsPerCause));
-    for (TenantProblem& problem : problems) {
-      *status.add_tenant_problems() = std::move(problem);
-    }
-  }
+  AddWorstOfEachCause(std::move(by_cause), status);
 }
 
 }  // namespace kvorum::controller
