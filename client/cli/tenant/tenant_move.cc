@@ -17,6 +17,7 @@
 #include "client/cli/stop_signals.h"
 #include "client/cli/tenant/calls.h"
 #include "client/cli/tenant/etcd_source.h"
+#include "client/cli/tenant/move_checks.h"
 #include "client/cli/tenant/move_pause.h"
 #include "client/cli/tenant/stop_command.h"
 #include "client/cli/tenant/tenant_freeze.h"
@@ -96,26 +97,21 @@ class TenantMover {
       return absl::DataLossError(problem.empty() ? "etcd's snapshot lacks its checksum" : problem);
     }
     // A file does not show that certificates protect its etcd.
-    if (!is_source_open_) {
+    if (!checks_.is_source_open()) {
       content.MarkProtected();
     }
     return absl::OkStatus();
   }
 
-  bool has_used_content() const {
-    return tenant_.state() == v1::TENANT_STATE_SERVING && !tenant_.is_unused_import() &&
-           tenant_.key_count() + tenant_.lease_count() + tenant_.history_bytes() > 0;
-  }
-
   // Step 1 changes nothing.
   ExitCode Check() {
     Announce(1, "checking etcd and the tenant");
-    if (const ExitCode code = CheckTenant(); code != ExitCode::kOk) {
+    if (const ExitCode code = checks_.CheckTenant(); code != ExitCode::kOk) {
       return code;
     }
-    if (const absl::Status status = CheckSource(); !status.ok()) {
+    if (const absl::Status status = checks_.CheckSource(); !status.ok()) {
       const ExitCode code = Fail(status);
-      if (tenant_.is_unused_import()) {
+      if (checks_.tenant().is_unused_import()) {
         context_.err << Format(
             "Tenant {} holds the import of an earlier run. If that run has reached step 4:\n",
             args_.name);
@@ -123,7 +119,7 @@ class TenantMover {
       }
       return code;
     }
-    if (const ExitCode code = CheckAccess(); code != ExitCode::kOk) {
+    if (const ExitCode code = checks_.CheckAccess(); code != ExitCode::kOk) {
       return code;
     }
     TenantSource content;
@@ -138,132 +134,26 @@ class TenantMover {
     const TenantImportResult result = ImportTenantSource(context_, trial, content);
     if (result.code == ExitCode::kOk) {
       Count(content.snapshot(), result);
-      pause_ = EstimateMovePause(download_time_, file_bytes_, bytes_ + tenant_.bytes(),
+      pause_ = EstimateMovePause(download_time_, file_bytes_, bytes_ + checks_.tenant().bytes(),
                                  key_count_ + lease_count_);
-      PrintNotes(content.snapshot());
+      checks_.PrintNotes(content.snapshot());
+      PrintMovePause(context_.err, content.snapshot(), bytes_, pause_);
     }
     return result.code;
   }
 
-  bool LacksCertificate() const {
-    using Problem = v1::DataPlaneStatus::TenantProblem;
-    const auto quorum = context_.client->DescribeQuorumOfLeader();
-    return quorum.ok() &&
-           std::ranges::any_of(quorum->data_plane().tenant_problems(), [&](const Problem& problem) {
-             return problem.name() == args_.name &&
-                    problem.cause() == Problem::CAUSE_SERVER_CERTIFICATE && problem.seconds() == 0;
-           });
-  }
-
-  ExitCode CheckTenant() {
-    const auto tenant = FindTenant(context_, args_.name);
-    if (!tenant.ok()) {
-      return context_.Fail(tenant.error());
-    }
-    tenant_ = *tenant;
-    if (const auto trial =
-            SetTenantFrozen(context_, args_.name, {.frozen = true, .is_trial = true});
-        !trial.ok()) {
-      return context_.Fail(trial.error());
-    }
-    if (tenant_.is_held()) {
-      return context_.Refuse(Format("tenant {} could not serve yet, because the cluster was "
-                                    "restored. See `kvorumctl status`",
-                                    args_.name),
-                             ExitCode::kConflict);
-    }
-    if (LacksCertificate()) {
-      return context_.Refuse(Format("the server certificate of tenant {} is missing or has "
-                                    "expired. See `kvorumctl status`",
-                                    args_.name),
-                             ExitCode::kConflict);
-    }
-    // Its wait for the holders of locks could still be running, and would extend the pause.
-    if (tenant_.state() == v1::TENANT_STATE_CLEARING) {
-      return context_.Refuse(
-          Format("tenant {} is being emptied for an import. Wait until that has ended", args_.name),
-          ExitCode::kConflict);
-    }
-    if (has_used_content() && !args_.replaces) {
-      return context_.Refuse(
-          Format("tenant {} is in use, with {} and {}. If an earlier move has finished, there is "
-                 "nothing to do. Otherwise add --replace to delete them and their history",
-                 args_.name, TenantCountText(tenant_.key_count(), "key"),
-                 TenantCountText(tenant_.lease_count(), "lease")),
-          ExitCode::kConflict);
-    }
-    return ExitCode::kOk;
-  }
-
-  absl::Status CheckSource() {
-    if (absl::Status status = source_.Connect(); !status.ok()) {
-      return status;
-    }
-    const absl::StatusOr<EtcdConnection::Fences> fences =
-        source_.member().ListFences(context_.timeout);
-    if (!fences.ok()) {
-      return fences.status();
-    }
-    if (fences->has_other) {
-      return absl::FailedPreconditionError(
-          "etcd has raised the alarm CORRUPT itself, so its members can differ. Repair it first");
-    }
-    was_fenced_ = fences->has_ours;
-    return absl::OkStatus();
-  }
-
-  // Compares who can connect to etcd with who can connect to the tenant's port.
-  ExitCode CheckAccess() {
-    const bool has_tls = !args_.source.ca_file.empty();
-    if (!HasListenerWithTls(has_tls)) {
-      return context_.Refuse(has_tls ? "etcd has TLS, but the controllers' etcd listener has none, "
-                                       "so no client could connect"
-                                     : "etcd has no TLS, but the controllers' etcd listener needs "
-                                       "it, so no client could connect",
-                             ExitCode::kConflict);
-    }
-    is_source_open_ = source_.IsOpenToStrangers();
-    KVORUM_MUTANT(MoveTrustsFileAccess, is_source_open_ = true);
-    const v1::TenantPort& port = tenant_.port();
-    if (!is_source_open_ && !args_.allows_anonymous &&
-        (!port.requires_certificate() || port.client_ca().empty()) &&
-        source_.RequiresCertificate()) {
-      return context_.Refuse(Format("etcd requires client certificates. Protect the tenant in the "
-                                    "same way, with `kvorumctl tenant alter {} --client-ca FILE "
-                                    "--require-certificate`, or add --allow-anonymous",
-                                    args_.name),
-                             ExitCode::kFailed);
-    }
-    return ExitCode::kOk;
-  }
-
-  // Returns false if the leader refuses a setting that only such a listener can serve.
-  bool HasListenerWithTls(bool has_tls) const {
-    v1::AlterTenantRequest request = WithTenantOptions(context_, v1::AlterTenantRequest());
-    request.set_name(args_.name);
-    request.mutable_options()->set_validate_only(true);
-    if (has_tls) {
-      request.mutable_port()->set_server_certificate("move-in");
-    } else {
-      request.mutable_port()->set_advertised_urls("http://move-in:1");
-    }
-    const auto answer = context_.client->AlterTenant(request);
-    return answer.ok() ||
-           !answer.error().message.contains(has_tls ? "has no TLS" : "serves no plaintext");
-  }
-
   // Another run can have moved etcd while the operator was asked.
   ExitCode CheckAgain() {
-    const bool was_used = has_used_content();
-    if (const ExitCode code = CheckTenant(); code != ExitCode::kOk) {
+    const bool was_used = checks_.has_used_content();
+    if (const ExitCode code = checks_.CheckTenant(); code != ExitCode::kOk) {
       return code;
     }
-    if (has_used_content() && !was_used) {
+    if (checks_.has_used_content() && !was_used) {
       return context_.Refuse(
           Format("clients have begun to use tenant {}, so nothing was changed", args_.name),
           ExitCode::kConflict);
     }
-    const absl::Status status = CheckSource();
+    const absl::Status status = checks_.CheckSource();
     return status.ok() ? ExitCode::kOk : Fail(status);
   }
 
@@ -283,46 +173,15 @@ class TenantMover {
     revision_ = result.revision;
   }
 
-  void PrintNotes(const etcd_snapshot::Snapshot& snapshot) const {
-    const auto note_if = [this](bool is_due, const std::string& text) {
-      context_.err << (is_due ? Format("note: {}\n", text) : "");
-    };
-    const v1::TenantPort& port = tenant_.port();
-    note_if(!source_.unreachable().empty(),
-            fmt::format("etcd does not answer at {}. Your command must stop those members too",
-                        fmt::join(source_.unreachable(), ", ")));
-    note_if(is_source_open_ && tenant_.stranger_access() != v1::TENANT_STRANGER_ACCESS_WRITE,
-            "etcd serves clients without a password or a certificate, but the tenant will refuse "
-            "their writes");
-    note_if(!is_source_open_ && !snapshot.is_authentication_on &&
-                !std::ranges::contains(tenant_.bindings(), "User:ANONYMOUS",
-                                       &v1::TenantInfo::Binding::principal),
-            "etcd serves every certificate of its CA, but the tenant will serve only its bound "
-            "principals");
-    note_if(snapshot.is_authentication_on && !port.client_ca().empty(),
-            "a certificate of the tenant's client CA logs in as its common name without a "
-            "password, as with etcd's --client-cert-auth");
-    note_if(was_fenced_, "etcd is still fenced by an earlier run");
-    note_if(!args_.source.ca_file.empty() && port.server_certificate().empty(),
-            "the tenant has no --server-certificate, so etcd's clients must trust the controllers' "
-            "certificates under etcd's names");
-    note_if(!args_.source.certificate_file.empty() && port.client_ca().empty(),
-            "the tenant has no --client-ca, so it refuses client certificates of etcd's CA");
-    note_if(port.advertised_urls().empty(),
-            "the tenant has no --advertise, so clients that read the member list will use the "
-            "controllers' addresses");
-    PrintMovePause(context_.err, snapshot, bytes_, pause_);
-  }
-
   std::string DescribeMove() const {
     std::string text = "this stops etcd permanently";
-    if (has_used_content()) {
+    if (checks_.has_used_content()) {
       text += fmt::format(
           ", and permanently deletes {} and the history of tenant {}, before it fences etcd",
-          TenantCountText(tenant_.key_count(), "key"), args_.name);
-    } else if (tenant_.key_count() > 0 && !was_fenced_) {
+          TenantCountText(checks_.tenant().key_count(), "key"), args_.name);
+    } else if (checks_.tenant().key_count() > 0 && !checks_.was_fenced()) {
       text += fmt::format(", and permanently deletes {} of an unused import",
-                          TenantCountText(tenant_.key_count(), "key"));
+                          TenantCountText(checks_.tenant().key_count(), "key"));
     }
     if (user_count_ > 0) {
       text += fmt::format(". etcd's {} and its roles replace those of the tenant",
@@ -338,7 +197,7 @@ class TenantMover {
     if (!frozen.ok()) {
       return context_.Fail(frozen.error());
     }
-    if (!args_.replaces || !has_used_content()) {
+    if (!args_.replaces || !checks_.has_used_content()) {
       return ExitCode::kOk;
     }
     TenantSource nothing;
@@ -349,7 +208,7 @@ class TenantMover {
 
   ExitCode FenceAndCopy(const StopSignals& stop) {
     // The leader, the token and the alarm can have changed while the tenant was emptied.
-    if (const absl::Status status = CheckSource(); !status.ok()) {
+    if (const absl::Status status = checks_.CheckSource(); !status.ok()) {
       return Fail(status);
     }
     context_.err << "If this command is killed, run it again. Before step 4, `etcdctl alarm "
@@ -358,7 +217,7 @@ class TenantMover {
     fenced_at_ = MoveClock::now();
     may_be_fenced_ = true;
     bool fences = true;
-    KVORUM_MUTANT(MoveTrustsEarlierFence, fences = !tenant_.is_unused_import());
+    KVORUM_MUTANT(MoveTrustsEarlierFence, fences = !checks_.tenant().is_unused_import());
     if (const absl::Status status =
             fences ? source_.member().SetFence(true, context_.timeout) : absl::OkStatus();
         !status.ok()) {
@@ -424,7 +283,7 @@ class TenantMover {
   void GoBack() {
     source_.StopWatching();
     // That run may have stopped members or moved addresses, so the operator must decide.
-    if (was_fenced_) {
+    if (checks_.was_fenced()) {
       context_.err << Format(
           "Tenant {} stays frozen, and etcd keeps the alarm of the earlier run. Run the command "
           "again, or lift the alarm with `etcdctl alarm disarm`.\n",
@@ -522,10 +381,10 @@ class TenantMover {
   // Returns the command that takes the tenant off etcd's port, if the operator's has put it there.
   std::string ReleaseHint() const {
     const auto now = FindTenant(context_, args_.name);
-    return !now.ok() || now->port().port() == tenant_.port().port()
+    return !now.ok() || now->port().port() == checks_.tenant().port().port()
                ? ""
                : fmt::format(" with `kvorumctl tenant alter {} --port {}`", args_.name,
-                             tenant_.port().port());
+                             checks_.tenant().port().port());
   }
 
   void PrintBothWays() const {
@@ -563,10 +422,8 @@ class TenantMover {
   const CommandContext& context_;
   const TenantMoveArgs& args_;
   EtcdSource& source_;
-  v1::TenantInfo tenant_;
-  bool is_source_open_ = false;  // to strangers
-  bool was_fenced_ = false;      // before this run
-  bool may_be_fenced_ = false;   // by this run
+  MoveChecks checks_{context_, args_, source_};
+  bool may_be_fenced_ = false;  // by this run
   MoveSeconds download_time_{};
   MoveSeconds pause_{};  // an estimate, until the move has finished
   MoveClock::time_point fenced_at_;
