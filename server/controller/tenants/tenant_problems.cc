@@ -50,6 +50,14 @@ std::optional<int64_t> FindCertificateProblem(const v1::TenantRecord& settings,
                                  : std::nullopt;
 }
 
+// No client can connect if the port needs a certificate and has no TLS.
+bool CanServeClients(const TenantsImage& image, const tenants::Tenant& tenant,
+                     uint64_t generation) {
+  const std::string url = tenants::FirstUrlOfTenant(image, *tenant.settings);
+  return tenant.Serves(generation) && !url.empty() &&
+         (!tenant.settings->requires_certificate() || url.starts_with("https:"));
+}
+
 void AddWorstOfEachCause(std::map<TenantProblem::Cause, std::vector<TenantProblem>> by_cause,
                          v1::DataPlaneStatus& status) {
   for (auto& [cause, problems] : by_cause) {
@@ -96,10 +104,7 @@ void DescribeTenantProblems(const TenantsImage& image, uint64_t generation, Now 
     if (settings.is_frozen()) {
       add(TenantProblem::CAUSE_FROZEN, 0);
     }
-    // No client can connect if the port needs a certificate and has no TLS.
-    if (const std::string url = tenants::FirstUrlOfTenant(image, settings);
-        tenant.Serves(generation) && !url.empty() &&
-        (!settings.requires_certificate() || url.starts_with("https:"))) {
+    if (CanServeClients(image, tenant, generation)) {
       status.set_serving_tenant_count(status.serving_tenant_count() + 1);
     }
     if (const int64_t keys = PercentOfLimit(tenant.keyspace.bytes(), settings.max_bytes());
