@@ -309,9 +309,9 @@ kvorumctl tenant export patroni snapshot.db
 # Do the same from a backup, without a cluster
 kvorumctl tenant export patroni snapshot.db --from-backup cluster.backup
 # Check a running etcd, and estimate the pause of its move
-kvorumctl tenant move-in shop --from etcd-a:2379 --stop-with ./stop-etcd.sh --dry-run
+kvorumctl tenant move-in shop --from etcd-a:2379 --stop-with ./stop.sh --dry-run
 # Replace that etcd with the tenant
-kvorumctl tenant move-in shop --from etcd-a:2379,etcd-b:2379,etcd-c:2379 --stop-with ./stop-etcd.sh
+kvorumctl tenant move-in shop --from etcd-a:2379,etcd-b:2379,etcd-c:2379 --stop-with ./stop.sh
 # Stop a tenant's writes, so that an export has all of them
 kvorumctl tenant freeze shop
 # Let it serve again

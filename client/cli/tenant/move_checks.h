@@ -18,7 +18,7 @@ class MoveChecks {
 
   ExitCode CheckTenant();
   absl::Status CheckSource();
-  // Compares who can connect to etcd with who can connect to the tenant's port.
+  // Compares the clients that etcd admits with those that the tenant's port admits.
   ExitCode CheckAccess();
   // Prints the differences that the clients will notice.
   void PrintNotes(const etcd_snapshot::Snapshot& snapshot) const;
