@@ -80,6 +80,8 @@ void AddTenantSamples(std::map<std::string, v1::MetadataRecord>& samples) {
       {"tenant_trim_slice", "tenant_compaction { tenant_id: 7 trimmed: 40 max_drops: 2000 }"},
       {"tenant_with_protection", R"(tenant { id: 7 name: "app" is_open_confirmed: true
          longest_lease_seconds: 60 bindings { password { export_hash: "$2b$" } } })"},
+      {"tenant_frozen", R"(tenant { id: 7 is_frozen: true is_unused_import: true
+         server_certificate: "app" advertised_urls: "https://etcd-a:2379" })"},
       {"tenant_longest_lease", "tenant_lease { tenant_id: 7 ttl_seconds: 60 is_longest: true }"},
       {"vacated_port", R"(vacated_port { port: 2401 tenant_id: 7 tenant_name: "app" })"},
       {"etcd_member_with_offset", "etcd_member { node_id: 1 port_offset: 100 }"},
