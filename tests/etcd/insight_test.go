@@ -115,7 +115,8 @@ func TestTopAddsUpAllMembers(t *testing.T) {
 	requireCtl(t, c, 0, `"watches": "3".*"connections": "[3-9]"`, "tenant", "top", "-o=json")
 	cluster.Eventually(t, "the details are shown", func() error {
 		ok(c.Client(clientv3.Config{}).Put(bounded(t), "a/b", "v"))(t)
-		if top := c.Ctl("tenant", "top", cluster.Tenant); !regexp.MustCompile(`(?s)\nUser:\S+ +100%.*\n127\.0\.0\.1 +100%.*\na/ `).MatchString(top) {
+		// The rest has no client, such as the search for the watches that a put concerns.
+		if top := c.Ctl("tenant", "top", cluster.Tenant); !regexp.MustCompile(`(?s)\nUser:\S+ +([6-9]\d|100)%.*\n127\.0\.0\.1 +([6-9]\d|100)%.*\na/ `).MatchString(top) {
 			return errors.New(top)
 		}
 		return nil
