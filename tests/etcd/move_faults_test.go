@@ -136,7 +136,7 @@ func TestMoveUnderEachFault(t *testing.T) {
 			return suspend(m.t, m.etcd.Others(leader)[0])
 		},
 	}
-	holds := map[string]string{"checked": "Step 1", "frozen": "Step 2", "fenced": "If this command", "copied": "Step 3", "stopped": "Step 4"}
+	holds := map[string]string{"checked": "Step 1", "frozen": "Step 2", "fenced": "Before step 4", "copied": "Step 3", "stopped": "Step 4"}
 	for name, fault := range faults {
 		for state, message := range holds {
 			t.Run(name+"/"+state, func(t *testing.T) {
@@ -296,7 +296,7 @@ func TestMoveNoticesWritesBehindARenewedAlarm(t *testing.T) {
 	m := startPlainMove(t, 1, cluster.Options{})
 	client := clientOf(m.etcd)
 	run := startStepped(t, m.command())
-	run.holdAfter("If this command")
+	run.holdAfter("Before step 4")
 	alarm := ok(client.AlarmList(bounded(t)))(t).Alarms[0]
 	resume := suspend(t, m.kvorum.Members...)
 	outputs := make(chan string)

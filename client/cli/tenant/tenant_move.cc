@@ -192,7 +192,7 @@ class TenantMover {
 
   // Old content is deleted before the fence, because that waits for the holders of its locks.
   ExitCode PrepareTenant() {
-    Announce(2, "freezing the tenant, and fencing etcd");
+    Announce(2, "freezing the tenant, and fencing etcd. If this command is killed, run it again");
     const auto frozen = SetTenantFrozen(context_, args_.name, {.frozen = true});
     if (!frozen.ok()) {
       return context_.Fail(frozen.error());
@@ -211,8 +211,7 @@ class TenantMover {
     if (const absl::Status status = checks_.CheckSource(); !status.ok()) {
       return Fail(status);
     }
-    context_.err << "If this command is killed, run it again. Before step 4, `etcdctl alarm "
-                    "disarm` lets etcd continue instead.\n"
+    context_.err << "Before step 4, `etcdctl alarm disarm` lets etcd continue instead.\n"
                  << std::flush;
     fenced_at_ = MoveClock::now();
     may_be_fenced_ = true;
