@@ -30,6 +30,7 @@ TLS = "client/common/tls"
 HEALTH = "client/common/health"
 BALANCE = "client/common/balance"
 FILE = "client/common/file"
+TRAFFIC = "client/common/traffic"
 ETCD_SNAPSHOT = "client/common/etcd_snapshot"
 ADDRESS_TEXT = f"{TEXT}/address_text.h"
 FOREIGN_FORMAT = f"{TEXT}/foreign_format.h"
@@ -45,6 +46,7 @@ ARROWS = {
     TLS: ([FILE, ADDRESS_TEXT, f"{TEXT}/value_parser.h"], NO_IO_LIBRARIES + NO_PROTOBUF),
     "client/common/scram": (["kvorum/v1"], NO_IO_LIBRARIES),
     HEALTH: (["kvorum/v1"], PURE),
+    TRAFFIC: (["kvorum/v1"], PURE),
     ETCD_SNAPSHOT: ([FOREIGN_FORMAT, WIRE_FORMAT, "kvorum/v1"], PURE),
     BALANCE: ([], PURE + NO_PROTOBUF),
     "client/flags": ([TEXT, "client/shown_text.h", "kvorum/v1"], NO_IO_LIBRARIES),
@@ -52,7 +54,8 @@ ARROWS = {
     "client/cpp": ([TLS, "kvorum/v1", ADDRESS_TEXT, f"{TEXT}/message_text.h", f"{TEXT}/utf8.h"],
                    NO_ROCKSDB + NO_SPDLOG + [r"<CLI/"]),
     "client/cli": (["client/cpp", "client/flags", BALANCE, "client/common/scram", TEXT, TLS, "kvorum/v1", "kvorum/dev/v1",
-                    "google/rpc", FILE, HEALTH, ETCD_SNAPSHOT, "etcd", "server/base/mutants.h"],
+                    "google/rpc", FILE, HEALTH, ETCD_SNAPSHOT, "etcd", "server/base/mutants.h",
+                    TRAFFIC],
                    NO_ROCKSDB + NO_SPDLOG),
     "client/examples": (["client/cpp", "kvorum/v1", "google/rpc"], NO_ROCKSDB + NO_SPDLOG),
     "server/base": (["kvorum/v1/error.pb.h"], NO_GRPC + NO_ROCKSDB + NO_PROTOBUF),
@@ -93,7 +96,7 @@ ARROWS = {
                             [r"<grpc"] + NO_ROCKSDB + NO_SPDLOG + NO_ASIO),
     "server/etcd/listener": (["server/base", "server/etcd/api", "server/etcd/gateway", "server/etcd/front",
                               "server/metadata", "server/net/http", "server/node/write_work.h", "server/runtime",
-                              "server/security/port_certificates.h", TLS],
+                              "server/security/port_certificates.h", TLS, TRAFFIC],
                              NO_IO_LIBRARIES + NO_ASIO),
     "server/offline": (["server/base", "server/config", "server/raft", "server/node", "storage", "storage/datadir",
                         "storage/rocksdb", "kvorum/v1", TEXT], NO_IO_LIBRARIES),

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cmath>
 #include <functional>
-#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -15,6 +14,7 @@
 #include "client/cli/node_call.h"
 #include "client/cli/tenant/calls.h"
 #include "client/cli/tenant/text.h"
+#include "client/common/traffic/merge_traffic.h"
 #include "kvorum/v1/diagnosis.grpc.pb.h"
 
 namespace kvorum::client::cli {
@@ -28,35 +28,13 @@ struct TenantTopArgs {
   int limit = 20;
 };
 
-void AddRates(const TrafficRates& part, TrafficRates& sum) {
-  sum.set_calls(sum.calls() + part.calls());
-  sum.set_received_bytes(sum.received_bytes() + part.received_bytes());
-  sum.set_sent_bytes(sum.sent_bytes() + part.sent_bytes());
-  sum.set_work(sum.work() + part.work());
-}
-
-// Adds `parts` to the items with the same names, and keeps the costliest first.
-void AddRateList(const TrafficList& parts, TrafficList& sums) {
-  for (const TrafficRates& part : parts) {
-    const auto same = std::find_if(sums.begin(), sums.end(),
-                                   [&](const auto& sum) { return sum.name() == part.name(); });
-    if (same == sums.end()) {
-      *sums.Add() = part;
-    } else {
-      AddRates(part, *same);
-    }
-  }
-  std::stable_sort(sums.begin(), sums.end(),
-                   [](const auto& a, const auto& b) { return a.work() > b.work(); });
-}
-
 // Returns the sums of all members that answer, with the costliest tenant first.
 Result<std::vector<v1::TenantTraffic>> CollectTraffic(const CommandContext& context,
                                                       const TenantTopArgs& args) {
   v1::DescribeTrafficRequest request;
   request.set_tenant(args.name);
   request.set_max_details(args.name.empty() ? 3 : args.limit);
-  std::map<std::string, v1::TenantTraffic> by_tenant;
+  std::vector<v1::DescribeTrafficResponse> answers;
   std::set<int32_t> counted;  // two endpoints can lead to one member
   CallError error = LocalError(grpc::StatusCode::UNAVAILABLE, "no controller answers");
   const QuorumReport report = AskControllers(context);
@@ -73,25 +51,14 @@ Result<std::vector<v1::TenantTraffic>> CollectTraffic(const CommandContext& cont
       error = answer.error();
       context.err << Format("warning: a member is not counted: {}\n", error.message);
     } else if (counted.insert(answer->node_id()).second) {
-      for (const v1::TenantTraffic& part : answer->tenants()) {
-        v1::TenantTraffic& sum = by_tenant[part.tenant()];
-        sum.set_tenant(part.tenant());
-        sum.set_watches(sum.watches() + part.watches());
-        sum.set_connections(sum.connections() + part.connections());
-        AddRates(part.total(), *sum.mutable_total());
-        AddRateList(part.users(), *sum.mutable_users());
-        AddRateList(part.addresses(), *sum.mutable_addresses());
-        AddRateList(part.prefixes(), *sum.mutable_prefixes());
-      }
+      answers.push_back(*answer);
     }
   }
   if (counted.empty()) {
     return error;
   }
-  std::vector<v1::TenantTraffic> all;
-  for (auto& [name, traffic] : by_tenant) {
-    all.push_back(std::move(traffic));
-  }
+  const v1::DescribeTrafficResponse sums = MergeTraffic(answers, /*max_details=*/INT32_MAX);
+  std::vector<v1::TenantTraffic> all(sums.tenants().begin(), sums.tenants().end());
   std::ranges::stable_sort(all, std::greater(), [](const auto& one) { return one.total().work(); });
   return all;
 }

@@ -3,6 +3,7 @@
 #include <future>
 #include <utility>
 
+#include "client/common/traffic/merge_traffic.h"
 #include "server/base/status_macros.h"
 #include "server/base/worker_pool.h"
 #include "server/etcd/front/fact_board.h"

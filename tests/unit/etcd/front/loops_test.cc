@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "client/common/traffic/merge_traffic.h"
 #include "server/etcd/front/fact_board.h"
 #include "server/etcd/front/merged_reports.h"
 #include "server/etcd/front/shared_context.h"
